@@ -3,11 +3,13 @@ package kluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/reset"
 	"github.com/kluster-project/kluster/internal/ops/snapshot"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
@@ -21,9 +23,9 @@ type SnapshotOptions struct {
 	// To is the destination: a file or REGISTRY/REPOSITORY:TAG. If it is empty, the snapshot is
 	// stored in the container engine. An existing snapshot is never overwritten.
 	To string
-	// Volumes, if true, includes the data of local PersistentVolumes. Pods that use them are frozen
-	// during the copy.
-	Volumes bool
+	// SkipVolumes leaves out the data of local PersistentVolumes, so that they are restored empty. By
+	// default, the pods that use them are frozen while it is copied.
+	SkipVolumes bool
 	// Recipients are age public keys to encrypt the snapshot for. Alternatively, set Passphrase.
 	// Only files can be encrypted.
 	Recipients []string
@@ -46,8 +48,8 @@ func snapshotOf(i snapshot.Info) Snapshot {
 
 // Snapshot saves a running cluster without stopping it. To restore the snapshot, set
 // CreateOptions.From.
-func (e *Engine) Snapshot(ctx context.Context, cluster string, opt SnapshotOptions) (Snapshot, error) {
-	return e.save(ctx, cluster, opt, false)
+func (e *Engine) Snapshot(ctx context.Context, name string, opt SnapshotOptions) (Snapshot, error) {
+	return e.save(ctx, name, opt, false)
 }
 
 func (e *Engine) save(ctx context.Context, name string, opt SnapshotOptions, broken bool) (Snapshot, error) {
@@ -62,7 +64,8 @@ func (e *Engine) save(ctx context.Context, name string, opt SnapshotOptions, bro
 		return Snapshot{}, err
 	}
 	info, err := snapshot.Save(ctx, e.env, snapshot.SaveOptions{
-		Cluster: name, Name: cmp.Or(opt.Name, strings.ReplaceAll(name, ".", "-")), To: opt.To, Volumes: opt.Volumes, Recipients: recipients, Broken: broken,
+		Cluster: name, Name: cmp.Or(opt.Name, strings.ReplaceAll(name, ".", "-")), To: opt.To,
+		SkipVolumes: opt.SkipVolumes, Recipients: recipients, Broken: broken, Prover: reset.SnapshotProver,
 	})
 	if err != nil {
 		return Snapshot{}, markNotFound(err)
@@ -125,10 +128,11 @@ type ResetOptions struct {
 	Checkpoint string
 	// Hard forces a hard reset, which replaces etcd's data and restarts the control plane.
 	Hard bool
-	// Volumes also restores the data of volumes that existed at the checkpoint.
-	Volumes bool
-	// RestartPods restarts all of your pods, which also clears their memory and files.
-	RestartPods bool
+	// KeepVolumes leaves the data in the existing volumes as it is.
+	KeepVolumes bool
+	// By default, your pods start again, unless that could lose files. RestartPods restarts those too.
+	// KeepPods restarts only the pods that have changed, which keeps data that was seeded into memory.
+	RestartPods, KeepPods bool
 	// Timeout defaults to five minutes.
 	Timeout time.Duration
 }
@@ -136,10 +140,16 @@ type ResetOptions struct {
 // Reset restores the cluster to a checkpoint, clears its faults and starts stopped nodes. Existing
 // clients keep working. It fails if any difference from the checkpoint remains; see docs/reset.md.
 func (c *Cluster) Reset(ctx context.Context, opt ResetOptions) error {
-	_, err := reset.Run(ctx, c.engine.env, reset.Options{
-		Cluster: c.name, Name: opt.Checkpoint, Hard: opt.Hard, Volumes: opt.Volumes, RestartPods: opt.RestartPods,
-		Timeout: opt.Timeout,
-	})
+	request := reset.Options{Cluster: c.name, Name: opt.Checkpoint, Hard: opt.Hard, KeepVolumes: opt.KeepVolumes, Timeout: opt.Timeout}
+	switch {
+	case opt.RestartPods && opt.KeepPods:
+		return &cluster.InputError{Err: errors.New("RestartPods and KeepPods cannot both be set")}
+	case opt.RestartPods:
+		request.Restart = reset.RestartAll
+	case opt.KeepPods:
+		request.Restart = reset.RestartNone
+	}
+	_, err := reset.Run(ctx, c.engine.env, request)
 	return markNotFound(err)
 }
 
@@ -157,7 +167,7 @@ type Change struct {
 // String returns a line such as "changed Deployment default/web (spec.replicas)".
 func (c Change) String() string { return reset.Change(c).String() }
 
-// Diff returns the objects that changed since a checkpoint, or since the newest one if name is empty.
+// Diff returns what has changed since a checkpoint, or since the newest one if name is empty.
 func (c *Cluster) Diff(ctx context.Context, name string) ([]Change, error) {
 	changes, err := reset.Diff(ctx, c.engine.env, c.name, name)
 	return xslices.Map(changes, func(c reset.Change) Change { return Change(c) }), markNotFound(err)

@@ -19,12 +19,12 @@ import (
 
 // poolOptions holds the flags that select a pool and its clusters.
 type poolOptions struct {
-	flags                        clusterconfig.Flags
-	file, name                   string
-	complete                     func() error
-	size                         int
-	reuse, restartPods, recreate bool
-	idle, wait, timeout          time.Duration
+	flags               clusterconfig.Flags
+	file, name          string
+	complete            func() error
+	size                int
+	reuse, recreate     bool
+	idle, wait, timeout time.Duration
 }
 
 func (o *poolOptions) addTo(cmd *cobra.Command, a *app, timeoutUsage string) {
@@ -33,8 +33,8 @@ func (o *poolOptions) addTo(cmd *cobra.Command, a *app, timeoutUsage string) {
 	addPoolName(cmd, a, &o.name, "share the pool with all clients that use this `NAME` (default: a private pool)")
 	f.IntVar(&o.size, "size", pool.DefaultSize, "maximum number of clusters in the pool; only \"pool fill\" lowers a named pool's")
 	f.BoolVar(&o.reuse, "reuse", false, "accept a cluster and data from another build of the prepared images")
-	f.BoolVar(&o.restartPods, "restart-pods", false, "restart your pods between leases, which clears their memory and files")
-	f.BoolVar(&o.recreate, "recreate", false, "create a new cluster after each lease, for data in memory")
+	addRestartPods(cmd)
+	f.BoolVar(&o.recreate, "recreate", false, "create a new cluster after each lease, instead of a reset")
 	f.DurationVar(&o.idle, "idle", pool.DefaultIdle, "time after which a named pool deletes unused clusters; it remembers it")
 	f.DurationVar(&o.timeout, "timeout", 0, timeoutUsage+" (default: no limit)")
 	f.DurationVar(&o.wait, "wait", defaultTimeout, "time to wait for a create or reset, excluding the image build")
@@ -66,7 +66,8 @@ func (o *poolOptions) resolve(a *app, cmd *cobra.Command) (opt pool.Options, err
 		return opt, err
 	}
 	opt = pool.Options{Pool: o.name, Origin: pool.OriginOf(o.file, o.flags), Wait: o.wait}
-	opt.Reuse, opt.RestartPods, opt.Recreate = o.reuse, o.restartPods, o.recreate
+	opt.Reuse, opt.Recreate = o.reuse, o.recreate
+	opt.Restart = restartPolicyOf(cmd)
 	if cmd.Flags().Changed("size") {
 		opt.Size = o.size
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"path"
 	"time"
 
@@ -14,10 +15,13 @@ import (
 const resetLong = `Return a running cluster to a checkpoint. NAME is the name of the checkpoint. It defaults to the
 newest one or, if you have saved none, to the state at the end of "kluster create".
 
-New objects, pods and volumes are deleted, changed and deleted objects come back, faults are
-cleared, and the nodes' services and configuration files are repaired. Addresses, ports, the
-kubeconfig and loaded images are kept. A pod keeps running if it is proven unchanged. Otherwise it
-starts again, with its saved emptyDir volumes, and kluster reports any other files that it loses.
+New objects, pods and volumes are deleted, changed and deleted objects and volumes come back, faults
+are cleared, and the nodes' services and configuration files are repaired. Addresses, ports, the
+kubeconfig and loaded images are kept.
+
+Your pods start again, which clears their memory and scratch files. A pod that has files outside
+its saved volumes keeps running, unless the test has changed it. The command exits with status 3 if
+such files do not come back.
 
 Unless all changes are harmless, kluster first stops the controllers and pods that could write to
 the changed objects, and starts them again afterwards. The command succeeds only if the cluster is
@@ -28,16 +32,15 @@ and have finished their work, and replaces the checkpoint with that state.`
 
 const resetExample = `  kluster reset
 
-  # Also reset the data in the checkpoint's volumes
-  kluster reset seeded --cluster dev --volumes
+  # Keep the data that was seeded into memory, as in Redis
+  kluster reset seeded --cluster dev --restart-pods=false
 
   # Start over with a rebuilt image
   kluster reset --load operator:dev`
 
 func newResetCmd(a *app) *cobra.Command {
-	var opt reset.Options
+	var opt resetOptions
 	var images []string
-	var output command.Choice
 	cmd := &cobra.Command{
 		Use:     "reset [CHECKPOINT]",
 		Short:   "Return a running cluster to a checkpoint",
@@ -49,16 +52,13 @@ func newResetCmd(a *app) *cobra.Command {
 				return err
 			}
 			opt.Load = sourcesOfArgs(images)
-			result, err := reset.Run(cmd.Context(), env, opt)
-			if err != nil {
-				return err
-			}
-			return printReset(a, result, output.Value)
+			result, err := reset.Run(cmd.Context(), env, opt.resolve(cmd))
+			return printReset(a, result, err, opt.output.Value)
 		},
 	}
 	addCheckpointArg(a, cmd, &opt.Cluster, &opt.Name)
 	cmd.Flags().StringArrayVar(&images, "load", nil, "`IMAGE` or image archive to run from now on; replaces the checkpoint (repeatable)")
-	addResetFlags(cmd, &opt, &output)
+	opt.addTo(cmd)
 	return cmd
 }
 
@@ -66,14 +66,13 @@ const snapshotRestoreLong = `Return a running cluster to a snapshot that was sav
 checkpoint. To create a new cluster from a snapshot, use "kluster create --from".`
 
 func newSnapshotRestoreCmd(a *app) *cobra.Command {
-	var opt reset.Options
+	var opt resetOptions
 	var from command.From
-	var output command.Choice
 	cmd := &cobra.Command{
 		Use:               "restore NAME | FILE | REGISTRY/REPOSITORY:TAG",
 		Short:             "Return a running cluster to one of its snapshots",
 		Long:              snapshotRestoreLong,
-		Example:           "  kluster snapshot restore base --volumes",
+		Example:           "  kluster snapshot restore base",
 		Args:              oneSnapshot,
 		ValidArgsFunction: a.Complete.SnapshotsOrFiles,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -87,47 +86,85 @@ func newSnapshotRestoreCmd(a *app) *cobra.Command {
 				return err
 			}
 			defer s.Close()
-			result, err := reset.Restore(cmd.Context(), env, s, opt)
-			if err != nil {
-				return err
-			}
-			return printReset(a, result, output.Value)
+			result, err := reset.Restore(cmd.Context(), env, s, opt.resolve(cmd))
+			return printReset(a, result, err, opt.output.Value)
 		},
 	}
 	a.AddCluster(cmd, &opt.Cluster)
 	from.AddIdentity(cmd)
-	addResetFlags(cmd, &opt, &output)
+	opt.addTo(cmd)
 	return cmd
 }
 
-func addResetFlags(cmd *cobra.Command, opt *reset.Options, output *command.Choice) {
-	cmd.Flags().BoolVar(&opt.Hard, "hard", false, "always restore etcd and restart the control plane")
-	cmd.Flags().BoolVar(&opt.Volumes, "volumes", false, "also restore the saved volumes whose data has changed")
-	cmd.Flags().BoolVar(&opt.RestartPods, "restart-pods", false, "restart all of your pods, which clears their memory and files")
-	addTimeout(cmd, &opt.Timeout, "time limit for the whole command")
-	command.AddOutput(cmd, output, command.FormatName)
+// resetOptions holds the flags that "reset" and "snapshot restore" share.
+type resetOptions struct {
+	reset.Options
+	volumes bool
+	output  command.Choice
+}
+
+func (o *resetOptions) addTo(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&o.Hard, "hard", false, "always restore etcd and restart the control plane")
+	cmd.Flags().BoolVar(&o.volumes, "volumes", true, "restore the volumes whose data has changed; false keeps their data")
+	addRestartPods(cmd)
+	addTimeout(cmd, &o.Timeout, "time limit for the whole command")
+	command.AddOutput(cmd, &o.output, command.FormatName)
+}
+
+func (o *resetOptions) resolve(cmd *cobra.Command) reset.Options {
+	o.KeepVolumes = !o.volumes
+	o.Restart = restartPolicyOf(cmd)
+	return o.Options
+}
+
+const restartPodsFlag = "restart-pods"
+
+func addRestartPods(cmd *cobra.Command) {
+	cmd.Flags().Bool(restartPodsFlag, false, "restart all of your pods, or with false only changed ones (default: all that lose no files)")
+}
+
+func restartPolicyOf(cmd *cobra.Command) reset.RestartPolicy {
+	isTrue, _ := cmd.Flags().GetBool(restartPodsFlag) // addRestartPods has defined it
+	switch {
+	case isTrue:
+		return reset.RestartAll
+	case cmd.Flags().Changed(restartPodsFlag):
+		return reset.RestartNone
+	}
+	return reset.RestartSafely
 }
 
 // volumeMessages holds formats that take a volume's path and node.
 var volumeMessages = map[reset.VolumeAction]string{
 	reset.VolumeDeleted:       "deleted the new volume %s on %s",
 	reset.VolumeRestored:      "restored volume %s on %s",
-	reset.VolumeRestoredEmpty: "warning: restored volume %s on %s without its data, because the snapshot was saved without --volumes",
-	reset.VolumeKept:          "warning: left volume %s on %s unchanged, because it was not saved and may not be new",
+	reset.VolumeRestoredEmpty: "warning: volume %s on %s is empty, because the snapshot has no volume data",
+	reset.VolumeKept:          "warning: left volume %s on %s unchanged, because its data was not saved",
 }
 
-// emptyDirMessages holds formats that take an emptyDir volume's name and pod.
+// emptyDirMessages holds formats that take an emptyDir volume's name and pod. The reset's error names the losses.
 var emptyDirMessages = map[reset.VolumeAction]string{
-	reset.VolumeRestored:      "restored emptyDir %q of pod %s",
-	reset.VolumeRestoredEmpty: "warning: emptyDir %q of pod %s has lost its data, which was not saved",
-	reset.VolumeEmptied:       "warning: emptyDir %q of pod %s starts empty, because the pod runs another build",
-	reset.VolumeLeftNew:       "left emptyDir %q of pod %s new, because it had only files of init containers, and the pod needs their new ones",
-	reset.VolumeStale:         "warning: restored emptyDir %q of pod %s, which replaced a file with the pod's new IP address",
-	reset.VolumeLost:          "warning: emptyDir %q of pod %s has lost its saved data, because a container started before the restore",
-	reset.VolumeKept:          "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
+	reset.VolumeRestored:   "restored emptyDir %q of pod %s",
+	reset.VolumeEmptied:    "warning: emptyDir %q of pod %s starts empty, because the pod runs another build",
+	reset.VolumeUnrecorded: "warning: emptyDir %q of pod %s starts empty, and kluster has no record of what it held",
+	reset.VolumeKept:       "warning: left emptyDir %q of pod %s unchanged, because its data was not saved",
 }
 
-func printReset(a *app, r *reset.Result, format string) error {
+// printReset prints a result, if there is one, and returns the reset's error.
+func printReset(a *app, r *reset.Result, resetErr error, format string) error {
+	if r == nil {
+		return resetErr
+	}
+	noteNodesAndVolumes(a, r)
+	notePods(a, r)
+	if resetErr == nil {
+		took := status.Short(time.Duration(r.Seconds * float64(time.Second)))
+		a.Reporter().Note("cluster %q is reset to %q after %s (%s)", r.Cluster, r.Checkpoint, took, describePath(r))
+	}
+	return cmp.Or(a.Print(format, r, r.Cluster), resetErr)
+}
+
+func noteNodesAndVolumes(a *app, r *reset.Result) {
 	for _, node := range r.NodesWithoutData {
 		a.Reporter().Note("warning: the snapshot has no volumes of %s, which was not running when it was saved", node)
 	}
@@ -137,14 +174,23 @@ func printReset(a *app, r *reset.Result, format string) error {
 		}
 	}
 	for _, v := range r.Volumes {
-		if v.Pod != "" {
-			a.Reporter().Note(emptyDirMessages[v.Action], path.Base(v.Path), v.Pod)
-		} else {
+		if v.Pod == "" {
 			a.Reporter().Note(volumeMessages[v.Action], v.Path, v.Node)
+		} else if message, exists := emptyDirMessages[v.Action]; exists {
+			a.Reporter().Note(message, path.Base(v.Path), v.Pod)
 		}
 	}
+}
+
+func notePods(a *app, r *reset.Result) {
 	if len(r.Pods) > 0 {
-		a.Reporter().Note("%s started again; data in memory and outside volumes does not come back", status.Count(len(r.Pods), "pod"))
+		a.Reporter().Note("%s started again", status.Count(len(r.Pods), "pod"))
+	}
+	for _, kept := range r.KeptPods {
+		a.Reporter().Note("%s", kept)
+	}
+	for _, pod := range r.NotListening {
+		a.Reporter().Note("warning: pod %s does not listen on all of its ports again", pod)
 	}
 	for _, pod := range r.Finished {
 		a.Reporter().Note("warning: pod %s has finished, and does not run again with the new image", pod)
@@ -152,6 +198,9 @@ func printReset(a *app, r *reset.Result, format string) error {
 	if len(r.Restarted) > 0 {
 		a.Reporter().Note("restarted %s, and replaced checkpoint %q", status.Count(len(r.Restarted), "pod"), r.Checkpoint)
 	}
+}
+
+func describePath(r *reset.Result) string {
 	how := "undid " + status.Count(len(r.Changes), "change")
 	switch {
 	case r.Hard:
@@ -159,6 +208,5 @@ func printReset(a *app, r *reset.Result, format string) error {
 	case r.Path == "restart":
 		how += ", and restarted the controllers"
 	}
-	a.Reporter().Note("cluster %q is reset to %q after %s (%s)", r.Cluster, r.Checkpoint, status.Short(time.Duration(r.Seconds*float64(time.Second))), how)
-	return a.Print(format, r, r.Cluster)
+	return how
 }

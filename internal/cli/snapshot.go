@@ -15,6 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 	"github.com/kluster-project/kluster/internal/ops/snapshot"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 )
@@ -24,10 +25,10 @@ func newSnapshotCmd(a *app) *cobra.Command {
 		newSnapshotSaveCmd(a), newSnapshotRestoreCmd(a), newSnapshotListCmd(a), newSnapshotInspectCmd(a), newSnapshotDeleteCmd(a))
 	cmd.Long = `Save and manage cluster snapshots.
 
-A snapshot contains a cluster's API objects, keys, configuration and container images, and
-optionally its volume data. Restore it with "kluster create --from" as often as you like, even with
-a different name, node count or container runtime.`
-	cmd.Example = "  kluster snapshot save base --volumes\n  kluster create --from base --name test-1"
+A snapshot contains a cluster's API objects, keys, configuration, volume data and container
+images. Restore it with "kluster create --from" as often as you like, even with a different name,
+node count or container runtime.`
+	cmd.Example = "  kluster snapshot save base\n  kluster create --from base --name test-1"
 	return cmd
 }
 
@@ -36,22 +37,23 @@ const snapshotSaveLong = `Save a snapshot of a cluster while it keeps running.
 The snapshot is stored in a volume of the container engine or, with --to, in a file or a registry.
 In the container engine and in registries, snapshots share unchanged data.
 
---volumes includes the data of local PersistentVolumes. Pods that use them are frozen during the
-copy, so that the data is consistent with the saved objects.
+Pods that use local PersistentVolumes are frozen while the data is copied, so that it is consistent
+with the saved objects.
 
 A snapshot contains all of the cluster's Secrets and private keys. Snapshot files are readable only
 by their owner, and --encrypt encrypts them with age.`
 
 func newSnapshotSaveCmd(a *app) *cobra.Command {
-	var opt snapshot.SaveOptions
+	opt := snapshot.SaveOptions{Prover: reset.SnapshotProver}
 	var encrypt []string
+	var volumes bool
 	var output command.Choice
 	cmd := &cobra.Command{
 		Use:   "save NAME",
 		Short: "Save a snapshot of a running cluster",
 		Long:  snapshotSaveLong,
-		Example: `  # Save a snapshot named "base", including volume data
-  kluster snapshot save base --volumes
+		Example: `  # Save a snapshot named "base"
+  kluster snapshot save base
 
   # Save to a file that is encrypted with a passphrase
   kluster snapshot save base --to base.kluster --encrypt passphrase
@@ -61,6 +63,7 @@ func newSnapshotSaveCmd(a *app) *cobra.Command {
 		Args: oneSnapshot,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			opt.Name = args[0]
+			opt.SkipVolumes = !volumes
 			if opt.Recipients, err = a.Recipients(cmd.Context(), encrypt); err != nil {
 				return err
 			}
@@ -69,7 +72,7 @@ func newSnapshotSaveCmd(a *app) *cobra.Command {
 	}
 	a.AddCluster(cmd, &opt.Cluster)
 	cmd.Flags().StringVar(&opt.To, "to", "", "save to `FILE` or REGISTRY/REPOSITORY:TAG")
-	cmd.Flags().BoolVar(&opt.Volumes, "volumes", false, "include the data of local PersistentVolumes")
+	cmd.Flags().BoolVar(&volumes, "volumes", true, "include the data of local PersistentVolumes; with false, they are restored empty")
 	command.AddEncrypt(cmd, &encrypt)
 	command.AddOutput(cmd, &output, command.FormatName)
 	return cmd

@@ -17,7 +17,7 @@ import (
 var version, commit string
 
 // klustertestVersion increases when klustertest/v2 starts to need a new command or flag.
-const klustertestVersion = 3
+const klustertestVersion = 4
 
 // buildInfo is the output of "version -o json".
 type buildInfo struct {

@@ -73,7 +73,7 @@ func runJSON[T any](ctx context.Context, b Binary, args ...string) (T, error) {
 
 // neededVersion is the lowest "klustertest" in the output of "kluster version" that this package
 // works with.
-const neededVersion = 3
+const neededVersion = 4
 
 // recentEnough holds the paths that checkVersion has accepted.
 var recentEnough sync.Map

@@ -19,8 +19,9 @@ type Cluster struct {
 	// Binary runs the commands that Cluster has no method for. Pass them "--cluster" and Name.
 	Binary Binary
 
-	lease   string
-	crashes crashCheck
+	lease     string
+	keepsPods bool
+	crashes   crashCheck
 }
 
 // args returns a kluster command line that selects the cluster.
@@ -79,21 +80,28 @@ type ResetOptions struct {
 	Checkpoint string
 	// Hard forces a hard reset, which replaces etcd's data and restarts the control plane.
 	Hard bool
-	// Volumes also restores the data of volumes that existed at the checkpoint.
-	Volumes bool
-	// RestartPods restarts all of your pods, which also clears their memory and files.
-	RestartPods bool
+	// KeepVolumes leaves the data in the existing volumes as it is.
+	KeepVolumes bool
+	// By default, your pods start again, unless that could lose files. RestartPods restarts those too.
+	// KeepPods restarts only the pods that have changed, which keeps data that was seeded into memory.
+	// If neither is set, the lease's KeepPods applies.
+	RestartPods, KeepPods bool
 }
 
 // Reset returns the cluster to a checkpoint, and clears its faults. Existing clients keep working.
 func (c *Cluster) Reset(ctx context.Context, opt ResetOptions) error {
+	args, err := withRestartFlag(c.args("reset"), opt.RestartPods, opt.KeepPods || c.keepsPods && !opt.RestartPods)
+	if err != nil {
+		return err
+	}
+	args = withFlag(args, "hard", opt.Hard)
+	if opt.KeepVolumes {
+		args = append(args, "--volumes=false")
+	}
+
 	if err := c.rememberCrashes(ctx); err != nil {
 		return err
 	}
-	args := c.args("reset")
-	args = withFlag(args, "hard", opt.Hard)
-	args = withFlag(args, "volumes", opt.Volumes)
-	args = withFlag(args, "restart-pods", opt.RestartPods)
 	return c.run(ctx, withName(args, opt.Checkpoint)...)
 }
 

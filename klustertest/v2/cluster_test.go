@@ -78,3 +78,29 @@ func TestFaults(t *testing.T) {
 		}
 	}
 }
+
+func TestResetIsSafeByDefault(t *testing.T) {
+	for _, tt := range []struct {
+		lease Options
+		reset ResetOptions
+		want  string
+	}{
+		{want: "reset --cluster=c"},
+		{reset: ResetOptions{KeepPods: true, KeepVolumes: true}, want: "reset --cluster=c --restart-pods=false --volumes=false"},
+		{lease: Options{KeepPods: true}, want: "reset --cluster=c --restart-pods=false"},
+		{lease: Options{KeepPods: true}, reset: ResetOptions{RestartPods: true}, want: "reset --cluster=c --restart-pods=true"},
+	} {
+		f, ctx := newFake(t), context.Background()
+		c, err := Acquire(ctx, tt.lease)
+		must(t, err)
+		if got := strings.Contains(f.calls(), "--restart-pods=false"); got != tt.lease.KeepPods {
+			t.Errorf("the lease keeps the pods: got %t, want %t", got, tt.lease.KeepPods)
+		}
+
+		must(t, c.Reset(ctx, tt.reset))
+
+		if got := f.calls(); got != tt.want {
+			t.Errorf("got %q, want %q", got, tt.want)
+		}
+	}
+}

@@ -82,7 +82,7 @@ func newFake(t *testing.T) *fakeKluster {
 
 	kubeconfig := filepath.Join(f.dir, "kubeconfig")
 	must(t, os.WriteFile(kubeconfig, []byte("credentials"), 0o600))
-	f.on("version", reply{Stdout: `{"version": "v9", "klustertest": 3}`})
+	f.on("version", reply{Stdout: `{"version": "v9", "klustertest": 4}`})
 	f.on("pool lease", reply{Stdout: fmt.Sprintf(`{"name": "c", "lease": "ID", "kubeconfig": %q, "evidence": %q}`, kubeconfig, f.dir), Stderr: "leased\n"})
 	return f
 }

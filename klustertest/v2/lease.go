@@ -32,10 +32,10 @@ type Options struct {
 	// Reuse accepts a cluster that was created with another build of the prepared images, and whatever
 	// that build wrote.
 	Reuse bool
-	// RestartPods restarts your pods between leases, which also clears their memory and files.
-	RestartPods bool
+	// Your pods start again between leases, unless that could lose files. RestartPods restarts those too.
+	// KeepPods restarts only the pods that have changed, which keeps data that was seeded into memory.
+	RestartPods, KeepPods bool
 	// Recreate gives each lease a new cluster, which is created in the background after the last lease.
-	// Use it if your pods keep test data in memory.
 	Recreate bool
 	// Timeout limits the time to create or reset a cluster. It defaults to five minutes.
 	Timeout time.Duration
@@ -63,7 +63,7 @@ func (o Options) binary(ctx context.Context) (Binary, error) {
 	return b, b.checkVersion(ctx)
 }
 
-func (o Options) leaseArgs(test string) []string {
+func (o Options) leaseArgs(test string) ([]string, error) {
 	args := []string{
 		"pool", "lease", "--pid=" + strconv.Itoa(os.Getpid()), "--test-name=" + test,
 		"--artifacts=" + cmp.Or(o.ArtifactDir, os.Getenv("KLUSTER_ARTIFACTS"), os.TempDir()),
@@ -74,10 +74,20 @@ func (o Options) leaseArgs(test string) []string {
 	args = withFlag(args, "pool", o.Pool)
 	args = withFlag(args, "size", o.Size)
 	args = withFlag(args, "reuse", o.Reuse)
-	args = withFlag(args, "restart-pods", o.RestartPods)
 	args = withFlag(args, "recreate", o.Recreate)
 	args = withFlag(args, "wait", o.Timeout)
-	return append(args, o.Flags...)
+	args, err := withRestartFlag(args, o.RestartPods, o.KeepPods)
+	return append(args, o.Flags...), err
+}
+
+func withRestartFlag(args []string, restartPods, keepPods bool) ([]string, error) {
+	switch {
+	case restartPods && keepPods:
+		return nil, fmt.Errorf("%w: RestartPods and KeepPods cannot both be set", ErrInvalid)
+	case keepPods:
+		return append(args, "--restart-pods=false"), nil
+	}
+	return withFlag(args, "restart-pods", restartPods), nil
 }
 
 // withFlag appends a flag, unless its value is the zero value.
@@ -101,12 +111,17 @@ func acquire(ctx context.Context, opt Options, test string) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	args, err := opt.leaseArgs(test)
+	if err != nil {
+		return nil, err
+	}
 	type lease struct{ Name, Kubeconfig, Evidence, Lease string }
-	leased, err := runJSON[lease](ctx, Binary{Path: binary.Path, Log: opt.Log}, opt.leaseArgs(test)...)
+	leased, err := runJSON[lease](ctx, Binary{Path: binary.Path, Log: opt.Log}, args...)
 	if err != nil {
 		return nil, err
 	}
 	c := &Cluster{Name: leased.Name, KubeconfigPath: leased.Kubeconfig, EvidenceDir: leased.Evidence, Binary: binary, lease: leased.Lease}
+	c.keepsPods = opt.KeepPods
 	c.crashes.check = opt.FailOnCrash
 	c.Kubeconfig, err = os.ReadFile(c.KubeconfigPath)
 	if err != nil {

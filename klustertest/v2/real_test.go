@@ -90,7 +90,7 @@ func testState(t *testing.T, c *Cluster) {
 	if got, want := changesIn(t, c, ""), []string{"changed ConfigMap default/kept (metadata.labels.a)"}; !slices.Equal(got, want) {
 		t.Errorf("changes = %q, want %q", got, want)
 	}
-	must(t, c.Reset(ctx, ResetOptions{Checkpoint: "seeded", Volumes: true}))
+	must(t, c.Reset(ctx, ResetOptions{Checkpoint: "seeded"}))
 	if got, want := changesIn(t, c, "created"), []string{"added ConfigMap default/kept"}; !slices.Equal(got, want) {
 		t.Errorf("changes = %q, want %q", got, want)
 	}

@@ -112,6 +112,11 @@ var Steps = []Step{
 		Run: restoreEtcdData,
 	},
 	{
+		Name: "emptydir-writers",
+		Why:  "init containers run again over their emptyDir volumes, so a checkpoint may take the data for their output",
+		Run:  preserveEmptyDirs,
+	},
+	{
 		Name: "static-pods", Required: true, When: (*Machine).isControlPlane,
 		Why: "the kubelet checks only every 20 seconds whether the static pod directory has been created",
 		Run: createManifestsDir,

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/nodeagent/emptydirs"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -26,6 +27,9 @@ const (
 // StopRuntime removes all of a runtime's pods and then stops its units. To give containers their
 // grace periods, stop them first.
 func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
+	if err := preserveEmptyDirs(ctx, m); err != nil {
+		return err
+	}
 	if m.systemctl(ctx, "is-active", runtime.Unit()) != nil {
 		return m.controlRuntime(ctx, "stop", runtime)
 	}
@@ -38,6 +42,8 @@ func StopRuntime(ctx context.Context, m *Machine, runtime cri.Runtime) error {
 	}
 	return m.controlRuntime(ctx, "stop", runtime)
 }
+
+func preserveEmptyDirs(_ context.Context, m *Machine) error { return emptydirs.Preserve(m.Root) }
 
 // UseRuntime configures the node and its kubelet for a stopped container runtime, and makes the
 // preloaded images available to it. Call RecordRuntime to keep the change across reboots.

@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/nodeagent/etcd"
 	"github.com/kluster-project/kluster/internal/nodeagent/kube"
 	"github.com/kluster-project/kluster/internal/nodeagent/recorder"
+	"github.com/kluster-project/kluster/internal/nodeagent/requests"
 	"github.com/kluster-project/kluster/internal/spec/history"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -42,6 +43,7 @@ func recordHistory(ctx context.Context, log *slog.Logger, node nodespec.Node) {
 		running.Go(func() { store.RecordSecrets(ctx, connect) })
 	}
 	if client, err := kube.Client(ctx, nodespec.KubeletConf, corev1.SchemeGroupVersion, log); err == nil {
+		running.Go(func() { requests.RecordInitRuns(ctx, podsOf(client, node), log) })
 		store.RecordExits(ctx, podsOf(client, node))
 	}
 }

@@ -3,7 +3,6 @@ package requests
 import (
 	"context"
 	"fmt"
-	"hash/crc32"
 	"io/fs"
 	"maps"
 	"os"
@@ -71,7 +70,7 @@ func checksums(root string) agentapi.Checksums {
 				sums[name], _ = os.Readlink(file)
 			case entry.Type().IsRegular():
 				data, _ := os.ReadFile(file)
-				sums[name] = fmt.Sprint(len(data), crc32.ChecksumIEEE(data))
+				sums[name] = digestOf(data)
 			}
 			return nil
 		})

@@ -1,112 +1,99 @@
 package requests
 
 import (
-	"archive/tar"
 	"bytes"
 	"context"
-	"io"
+	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"time"
 
-	"github.com/kluster-project/kluster/internal/base/tarstream"
+	"github.com/kluster-project/kluster/internal/nodeagent/emptydirs"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
-// An emptyDir volume gets all of its saved data, unless only init containers had written it, and the pod
-// needs what they have written this time.
+// A saved emptyDir volume comes back whole. Only the pod's address is updated.
 
-// maxConfigFile is the size of the largest file that is searched for a pod's address.
+// maxConfigFile is the size of the largest file of an init container that is compared with the saved one.
 const maxConfigFile = 1 << 20
 
-// initOutput is an emptyDir volume whose pod has just run its init containers.
-type initOutput struct {
-	dir, archive string
-	// addressed holds the content of the files that have one of the pod's new addresses, by path.
-	addressed map[string][]byte
-	// isGenerated is true if the saved copy has the same files, and the init containers had written all of them.
-	isGenerated bool
+// initFile is a file that the init containers of a restarted pod have just written.
+type initFile struct {
+	digest string
+	// addressed is its content, if that has one of the pod's new addresses.
+	addressed []byte
 }
 
-func (n *Node) readInitOutput(dir string, seed agentapi.Seed, addresses []string) (initOutput, error) {
-	output := initOutput{dir: n.path(dir), archive: n.path(seed.Archives[dir]), addressed: map[string][]byte{}}
-	added := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return a == "" || slices.Contains(seed.Addresses, a) })
-
-	err := filepath.WalkDir(output.dir, func(file string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() {
+// readInitOutput returns the files by path. An empty one holds nothing that the pod could need.
+func readInitOutput(dir string, moves addressMoves) (map[string]initFile, error) {
+	output := map[string]initFile{}
+	err := filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
+		content, _ := readSmall(file)
+		if err != nil || len(content) == 0 {
 			return err
 		}
-		content, _ := readSmall(file)
-		if slices.ContainsFunc(added, func(a string) bool { return addressPattern(a).Match(content) }) {
-			output.addressed[file] = content
+		written := initFile{digest: digestOf(content)}
+		if moves.hasNewAddress(content) {
+			written.addressed = content
 		}
+		output[file] = written
 		return nil
-	})
-	if err != nil {
-		return output, err
-	}
-
-	output.isGenerated, err = allEntries(output.archive, func(entry *tar.Header) bool {
-		_, err := os.Lstat(n.path("/", entry.Name))
-		return err == nil && (entry.Typeflag == tar.TypeDir || isFromInit(entry.ModTime, seed))
 	})
 	return output, err
 }
 
-// isFromInit is false for an older file too: a reset or a reboot runs the init containers over existing data.
-func isFromInit(modified time.Time, seed agentapi.Seed) bool {
-	earliest := seed.InitStarted.Unix() - 1 // a runtime notes the start when the process is already running
-	return !seed.InitStarted.IsZero() && modified.Unix() >= earliest && modified.Unix() <= seed.InitEnded.Unix()
-}
+func digestOf(content []byte) string { return fmt.Sprint(len(content), crc32.ChecksumIEEE(content)) }
 
-// dependsOnPublication reports whether the volume stays new only if the init containers have changed API objects.
-func (o initOutput) dependsOnPublication() bool { return o.isGenerated && len(o.addressed) == 0 }
-
-// restoreEmptyDir replaces the output of the init containers with the saved data, unless the pod needs it.
-func (n *Node) restoreEmptyDir(ctx context.Context, o initOutput, seed agentapi.Seed, addresses []string) (agentapi.Outcome, error) {
-	isNeeded := len(o.addressed) > 0 || seed.Publication == agentapi.Published
-	if o.isGenerated && isNeeded {
-		return agentapi.Regenerated, nil
-	}
-
-	if err := clearDir(o.dir); err != nil {
-		return "", err
-	}
-	_, err := n.Run(ctx,
-		"tar", "--extract", "--numeric-owner", "--same-owner", "--preserve-permissions", "--delay-directory-restore",
-		"--xattrs", "--xattrs-include=*", "--xattrs-exclude=security.selinux", "--warning=no-timestamp",
-		"-C", n.path("/"), "-f", o.archive)
+// restoreEmptyDir replaces the output of the init containers with the saved data.
+func (n *Node) restoreEmptyDir(ctx context.Context, dir, archive string, moves addressMoves) (agentapi.Outcome, error) {
+	output, err := readInitOutput(n.path(dir), moves)
 	if err != nil {
 		return "", err
 	}
-	return o.updateAddresses(seed.Addresses, addresses)
+
+	if err := emptydirs.Volume(n.path(dir)).MarkUsed(); err != nil {
+		return "", err
+	}
+	if err := clearDir(n.path(dir)); err != nil {
+		return "", err
+	}
+	_, err = n.Run(ctx,
+		"tar", "--extract", "--numeric-owner", "--same-owner", "--preserve-permissions", "--delay-directory-restore",
+		"--xattrs", "--xattrs-include=*", "--xattrs-exclude=security.selinux", "--warning=no-timestamp",
+		"-C", n.path("/"), "-f", n.path(archive))
+	if err != nil {
+		return "", err
+	}
+	return combine(output, moves)
 }
 
-// updateAddresses puts back the new files that differ from the saved ones only in the pod's addresses.
-func (o initOutput) updateAddresses(old, current []string) (agentapi.Outcome, error) {
-	outcome := agentapi.Restored
-	for file, written := range o.addressed {
+// combine puts back the new files that differ from the restored ones only in the pod's addresses.
+func combine(output map[string]initFile, moves addressMoves) (agentapi.Outcome, error) {
+	var isStale, isReplaced bool
+	for file, written := range output {
 		saved, _ := readSmall(file)
-		for i := range min(len(old), len(current)) {
-			saved = addressPattern(old[i]).ReplaceAllLiteral(saved, []byte(current[i]))
-		}
-		if !bytes.Equal(saved, written) {
-			outcome = agentapi.Stale
-			continue
-		}
-		if err := os.WriteFile(file, written, 0o600); err != nil { // it exists, and keeps its mode
-			return "", err
+		switch {
+		case digestOf(saved) == written.digest:
+		case written.addressed == nil:
+			isReplaced = true
+		case !bytes.Equal(moves.apply(saved), written.addressed):
+			isStale = true
+		default:
+			if err := os.WriteFile(file, written.addressed, 0o600); err != nil { // it exists, and keeps its mode
+				return "", err
+			}
 		}
 	}
-	return outcome, nil
-}
 
-// addressPattern does not find 10.0.0.1 in 10.0.0.12.
-func addressPattern(address string) *regexp.Regexp {
-	return regexp.MustCompile(`\b` + regexp.QuoteMeta(address) + `\b`)
+	switch {
+	case isStale:
+		return agentapi.Stale, nil
+	case isReplaced:
+		return agentapi.Replaced, nil
+	}
+	return agentapi.Restored, nil
 }
 
 // readSmall returns false if a file is missing, not a regular file or too large.
@@ -136,14 +123,4 @@ func clearDir(dir string) error {
 		os.Remove(subdir) // this fails if it has a socket
 	}
 	return err
-}
-
-// allEntries reports whether every entry of a tar archive matches.
-func allEntries(archive string, match func(*tar.Header) bool) (bool, error) {
-	all := true
-	err := tarstream.EachInFile(archive, func(h *tar.Header, _ io.Reader) error {
-		all = all && match(h)
-		return nil
-	})
-	return all && err == nil, err
 }

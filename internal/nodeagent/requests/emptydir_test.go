@@ -3,10 +3,10 @@
 package requests
 
 import (
+	"cmp"
 	"os"
 	"path"
 	"testing"
-	"time"
 
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
@@ -30,85 +30,44 @@ func nodeWithVolume(t *testing.T, current, saved volumeFiles) *fakeNode {
 	return n
 }
 
-func TestAVolumeKeepsWhatItsContainersWrote(t *testing.T) {
-	now := time.Now()
-	// The saved files are from now, so these are when the init containers have run.
-	before, meanwhile, after := now.Add(-time.Hour), now.Add(-time.Minute), now.Add(time.Hour)
-	database, certificate := volumeFiles{"rows": "seed"}, volumeFiles{"tls.crt": "old"}
+func TestAVolumeComesBackWhole(t *testing.T) {
+	withData := func(conf string) volumeFiles { return volumeFiles{"rows": "seed", "conf": conf} }
 	for _, tt := range []struct {
 		name          string
 		saved, ofInit volumeFiles
-		initStarted   time.Time
-		publication   agentapi.Publication
 		want          agentapi.Outcome
-		// wantFiles defaults to saved.
-		wantFiles volumeFiles
+		// wantConf is the content of "conf", if that is not the saved one.
+		wantConf string
 	}{
+		{name: "the same output", saved: withData("a"), ofInit: volumeFiles{"rows": "", "conf": "a"}, want: agentapi.Restored},
+		{name: "other output", saved: withData("a"), ofInit: volumeFiles{"conf": "b"}, want: agentapi.Replaced},
+		{name: "a deleted file", saved: withData("a"), ofInit: volumeFiles{"deleted": "1"}, want: agentapi.Replaced},
 		{
-			name: "data that is newer than the init container", saved: database, ofInit: volumeFiles{"rows": "", "deleted": "1"},
-			initStarted: before, publication: agentapi.Published, want: agentapi.Restored,
+			name: "the address", saved: withData("10.0.0.1 and 10.0.0.1, not 10.0.0.11"),
+			ofInit: volumeFiles{"conf": "10.0.0.12 and 10.0.0.12, not 10.0.0.11"},
+			want:   agentapi.Restored, wantConf: "10.0.0.12 and 10.0.0.12, not 10.0.0.11",
 		},
 		{
-			name: "data that an earlier reset has restored", saved: database, ofInit: volumeFiles{"rows": ""},
-			initStarted: after, publication: agentapi.Published, want: agentapi.Restored,
+			name: "other spellings", saved: withData("ip-10-0-0-1 ip_10_0_0_1 1.0.0.10.in-addr.arpa 0x0a000001 fd00--1"),
+			ofInit: volumeFiles{"conf": "ip-10-0-0-12 ip_10_0_0_12 12.0.0.10.in-addr.arpa 0x0a00000c fd00--c"},
+			want:   agentapi.Restored, wantConf: "ip-10-0-0-12 ip_10_0_0_12 12.0.0.10.in-addr.arpa 0x0a00000c fd00--c",
 		},
-		{
-			name: "data that the init container touched after a reboot", saved: database, ofInit: volumeFiles{"rows": ""},
-			initStarted: meanwhile, want: agentapi.Restored,
-		},
-		{
-			name: "a file that the init container does not write again", saved: database, ofInit: volumeFiles{"tls.crt": "new"},
-			initStarted: meanwhile, publication: agentapi.Published, want: agentapi.Restored,
-		},
-		{
-			name: "no times", saved: certificate, ofInit: volumeFiles{"tls.crt": "new"},
-			publication: agentapi.Published, want: agentapi.Restored,
-		},
-		{
-			name: "a published certificate", saved: certificate, ofInit: volumeFiles{"tls.crt": "new"},
-			initStarted: meanwhile, publication: agentapi.Published, want: agentapi.Regenerated, wantFiles: volumeFiles{"tls.crt": "new"},
-		},
-		{
-			name: "a certificate that may be published", saved: certificate, ofInit: volumeFiles{"tls.crt": "new"},
-			initStarted: meanwhile, publication: agentapi.MayPublish, wantFiles: volumeFiles{"tls.crt": "new"},
-		},
-		{
-			name: "only a configuration", saved: volumeFiles{"conf": "id 1 at 10.0.0.1"}, ofInit: volumeFiles{"conf": "id 2 at 10.0.0.2"},
-			initStarted: meanwhile, want: agentapi.Regenerated, wantFiles: volumeFiles{"conf": "id 2 at 10.0.0.2"},
-		},
-		{
-			name: "data next to the address", saved: volumeFiles{"rows": "seed", "conf": "bind 10.0.0.1"}, ofInit: volumeFiles{"conf": "bind 10.0.0.2"},
-			initStarted: before, want: agentapi.Restored, wantFiles: volumeFiles{"rows": "seed", "conf": "bind 10.0.0.2"},
-		},
-		{
-			name: "data in the file with the address", saved: volumeFiles{"conf": "bind 10.0.0.1 joined"}, ofInit: volumeFiles{"conf": "bind 10.0.0.2"},
-			initStarted: before, want: agentapi.Stale,
-		},
-		{
-			name: "a longer address", saved: volumeFiles{"conf": "old"}, ofInit: volumeFiles{"conf": "peer 10.0.0.21"},
-			initStarted: meanwhile, want: agentapi.Restored,
-		},
+		{name: "data in the file with the address", saved: withData("10-0-0-1 joined"), ofInit: volumeFiles{"conf": "10-0-0-12"}, want: agentapi.Stale},
+		{name: "a longer address", saved: withData("old"), ofInit: volumeFiles{"conf": "peer 10.0.0.121"}, want: agentapi.Replaced},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			n := nodeWithVolume(t, tt.ofInit, tt.saved)
-			seed := agentapi.Seed{
-				Archives: map[string]string{dataDir: "/archive"}, Addresses: []string{"10.0.0.1"}, Publication: tt.publication,
-				InitStarted: tt.initStarted, InitEnded: tt.initStarted.Add(30 * time.Minute),
-			}
+			moves := movesOf([]string{"10.0.0.1", "fd00::1"}, []string{"10.0.0.12", "fd00::c"})
 
-			filled, err := seeder{n.Node}.restoreAll(t.Context(), seed, []string{"10.0.0.2"})
+			outcome, err := n.restoreEmptyDir(t.Context(), dataDir, "/archive", moves)
 			n.must(err)
 
-			got, want := volumeFiles{}, tt.saved
+			got := volumeFiles{}
 			for _, file := range n.names(dataDir + "/sub") {
 				got[file] = n.text(dataDir, "sub", file)
 			}
-			if tt.wantFiles != nil {
-				want = tt.wantFiles
-			}
-			expect(t, "outcome", filled.Outcomes[dataDir], tt.want)
-			expect(t, "is undecided", filled.IsUndecided, tt.want == "")
-			expect(t, "files", got, want)
+			expect(t, "outcome", outcome, tt.want)
+			expect(t, "files", got, withData(cmp.Or(tt.wantConf, tt.saved["conf"])))
 		})
 	}
 }

@@ -43,6 +43,11 @@ func (n *Node) inspect(ctx context.Context, want agentapi.Inspect) (agentapi.Nod
 		runtimeErr = n.withRuntime(ctx, func(ctx context.Context, c criClient) error { return c.inspect(ctx, want, &state) })
 	}
 	addProcesses(&state, running)
+	if want.Layers {
+		for i, c := range state.Containers {
+			state.Containers[i].HidesFiles = c.Running && n.treesOf(c.ID, running) == nil
+		}
+	}
 	requests.Wait()
 	if runtimeErr != nil {
 		state.Down = "the container runtime"

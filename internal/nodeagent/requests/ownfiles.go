@@ -2,6 +2,8 @@ package requests
 
 import (
 	"context"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
@@ -14,19 +16,19 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
-// ownFiles records and compares the files that containers have outside volumes. A reset cannot restore
-// them, but it can tell whether they are as they were.
+// ownFiles records and compares the files that a checkpoint or snapshot lacks: those outside volumes, and those in
+// unsaved emptyDir volumes. A reset cannot restore them, but it can tell whether they are as they were.
 type ownFiles struct{ *Node }
 
 const (
 	ownFilesFile    = "files.json"
 	ownFilesVersion = 1
 
-	// rewriteTime is how long a container that is ready again gets to write its files.
-	rewriteTime = 2 * time.Second
-	// heartbeatTime is how long a changed file is watched. It exceeds the default period of a probe.
-	heartbeatTime = 11 * time.Second
-	watchInterval = 500 * time.Millisecond
+	// watchTime is how long a file that differs is watched. It exceeds the default period of a probe.
+	watchTime       = 11 * time.Second
+	watchInterval   = 500 * time.Millisecond
+	singleWriteTime = 100 * time.Millisecond
+	lateStartTime   = 2 * time.Second
 	// maxPaths limits the paths in a reply.
 	maxPaths = 3
 )
@@ -38,29 +40,32 @@ type fileRecord struct {
 }
 
 type containerFiles struct {
-	Pod  types.UID `json:"pod"`
-	Name string    `json:"name"`
+	Pod types.UID `json:"pod"`
+	// Either Name is that of a container, or Dir is the directory of an emptyDir volume.
+	Name string `json:"name"`
+	Dir  string `json:"dir,omitzero"`
 	// Saved holds the files at the checkpoint, and Started those after the container's last start.
 	Saved   digests `json:"saved"`
 	Started digests `json:"started"`
+	// Startup lists the saved files that the container wrote when it started.
+	Startup []string `json:"startup,omitzero"`
 	// Busy lists the files that the container changes while no test runs.
 	Busy []string `json:"busy,omitzero"`
 }
 
-// fileLister returns the files of a pod's running container, or nil if it cannot list them.
-type fileLister func(pod types.UID, name string) digests
+// fileLister returns the current files, or nil if it cannot list them.
+type fileLister func(*containerFiles) digests
 
-func (o ownFiles) lister(containers []agentapi.Container) fileLister {
+// locator returns a function that finds the directories of an entry of the record.
+func (o ownFiles) locator(containers []agentapi.Container) func(*containerFiles) []fileTree {
 	running := o.processes()
-	return func(pod types.UID, name string) digests {
-		isWanted := func(c agentapi.Container) bool { return c.Running && c.Pod == pod && c.Name == name }
-		c, found := xslices.Find(containers, isWanted)
-		for _, p := range running {
-			if !found || p.container != c.ID {
-				continue
-			}
-			if all := o.writtenBy(p); all != nil {
-				return all
+	return func(entry *containerFiles) []fileTree {
+		if entry.Dir != "" {
+			return []fileTree{{dir: o.path(entry.Dir), top: filepath.Base(entry.Dir)}}
+		}
+		for _, c := range containers {
+			if c.Running && c.Pod == entry.Pod && c.Name == entry.Name {
+				return o.treesOf(c.ID, running)
 			}
 		}
 		return nil
@@ -76,7 +81,7 @@ func (o ownFiles) containers(ctx context.Context) (all []agentapi.Container, err
 }
 
 // save returns those of the pods that have such files.
-func (o ownFiles) save(ctx context.Context, id string, pods []types.UID) ([]types.UID, error) {
+func (o ownFiles) save(ctx context.Context, id string, pods []agentapi.NewPod) ([]types.UID, error) {
 	if len(pods) == 0 {
 		return nil, nil
 	}
@@ -84,23 +89,54 @@ func (o ownFiles) save(ctx context.Context, id string, pods []types.UID) ([]type
 	if err != nil {
 		return nil, err
 	}
-	list := o.lister(containers)
+
+	locate := o.locator(containers)
 	record := fileRecord{Version: ownFilesVersion}
 	var withFiles []types.UID
-	for _, c := range containers {
-		if !c.Running || !slices.Contains(pods, c.Pod) {
-			continue
-		}
-		now := list(c.Pod, c.Name)
-		if now == nil {
-			continue
-		}
-		record.Containers = append(record.Containers, &containerFiles{Pod: c.Pod, Name: c.Name, Saved: now, Started: now})
-		if len(now) > 0 {
-			withFiles = append(withFiles, c.Pod)
+	for _, pod := range pods {
+		for _, entry := range entriesOf(pod, containers) {
+			now, times := describe(locate(entry))
+			if now == nil {
+				continue
+			}
+			entry.Saved = now
+			entry.Started = now
+			entry.Startup = startupFiles(times, pod.ReadySince)
+			record.Containers = append(record.Containers, entry)
+			if len(now) > 0 {
+				withFiles = append(withFiles, pod.UID)
+			}
 		}
 	}
 	return withFiles, files.Write(o.path(storeDir, id, ownFilesFile), encode.JSON(record), 0o600)
+}
+
+func entriesOf(pod agentapi.NewPod, containers []agentapi.Container) []*containerFiles {
+	var entries []*containerFiles
+	for _, c := range containers {
+		if c.Running && c.Pod == pod.UID {
+			entries = append(entries, &containerFiles{Pod: pod.UID, Name: c.Name})
+		}
+	}
+	for _, dir := range pod.Unsaved {
+		entries = append(entries, &containerFiles{Pod: pod.UID, Dir: dir})
+	}
+	return entries
+}
+
+// startupFiles returns the files that were last written before their pod became Ready, or all if it is not Ready. That
+// time has whole seconds, and without a probe it comes too early. So a file from just afterwards also counts, unless
+// it was written a second time, as by a seed.
+func startupFiles(times map[string]fileTimes, readySince time.Time) []string {
+	var names []string
+	for name, t := range times {
+		isWrittenOnce := t.changed.Sub(t.created) < singleWriteTime
+		if readySince.IsZero() || t.changed.Before(readySince) || isWrittenOnce && t.changed.Sub(readySince) < lateStartTime {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func (o ownFiles) compare(ctx context.Context, r agentapi.CompareFiles) ([]agentapi.FileChange, error) {
@@ -116,64 +152,115 @@ func (o ownFiles) compare(ctx context.Context, r agentapi.CompareFiles) ([]agent
 	if err != nil {
 		return nil, err
 	}
-	changes := record.compare(ctx, r, o.lister(containers))
+
+	locate := o.locator(containers)
+	changes := record.compare(ctx, r, func(entry *containerFiles) digests {
+		now, _ := describe(locate(entry))
+		return now
+	})
 	if err := context.Cause(ctx); err != nil {
 		return nil, err
 	}
-	return changes, files.Write(file, encode.JSON(record), 0o600)
+
+	if err := files.Write(file, encode.JSON(record), 0o600); err != nil {
+		return nil, err
+	}
+	return changes, o.noteRestarts(r, changes)
+}
+
+// noteRestarts records which pods have written their files again, so that later resets can restart them.
+func (o ownFiles) noteRestarts(r agentapi.CompareFiles, changes []agentapi.FileChange) error {
+	proof, exists := o.proofs()[r.ID]
+	if !exists {
+		return nil
+	}
+	for uid, pod := range proof.Pods {
+		if slices.Contains(r.Restarted, uid) {
+			pod.HasFiles = slices.ContainsFunc(changes, func(c agentapi.FileChange) bool { return c.Pod == uid })
+			proof.Pods[uid] = pod
+		}
+	}
+	return o.writeProof(r.ID, proof)
 }
 
 // compare looks at all containers at once, because each may take seconds.
 func (f fileRecord) compare(ctx context.Context, r agentapi.CompareFiles, list fileLister) []agentapi.FileChange {
 	changes := xslices.ParallelMap(f.Containers, func(c *containerFiles) agentapi.FileChange {
+		change := agentapi.FileChange{Pod: c.Pod, Container: c.Name, Dir: c.Dir}
 		var paths []string
 		switch {
 		case slices.Contains(r.Restarted, c.Pod):
 			paths = c.lost(ctx, list)
 		case slices.Contains(r.Kept, c.Pod):
-			paths = c.changed(ctx, list)
+			paths, change.AreBusy = c.changed(ctx, list)
 		}
 		slices.Sort(paths)
-		shown := paths[:min(len(paths), maxPaths)]
-		return agentapi.FileChange{Pod: c.Pod, Container: c.Name, Paths: shown, Count: len(paths)}
+		change.Paths = paths[:min(len(paths), maxPaths)]
+		change.Count = len(paths)
+		return change
 	})
 	return xslices.Filter(changes, func(change agentapi.FileChange) bool { return change.Count > 0 })
 }
 
 func (c *containerFiles) isBusy(name string) bool { return slices.Contains(c.Busy, name) }
 
-// lost returns the saved files that a restarted container has not written again.
+// lost returns the saved files that a restarted container does not write again.
 func (c *containerFiles) lost(ctx context.Context, list fileLister) []string {
-	for deadline := time.Now().Add(rewriteTime); ; {
-		c.Started = list(c.Pod, c.Name)
-		paths := slices.DeleteFunc(c.Saved.missingIn(c.Started), c.isBusy)
-		if len(paths) == 0 || time.Now().After(deadline) || !wait.For(ctx, watchInterval) {
-			return paths
+	c.Started = list(c)
+	paths := c.lacking(c.Started)
+	for deadline := time.Now().Add(watchTime); len(paths) > 0 && time.Now().Before(deadline) && wait.For(ctx, watchInterval); {
+		now := list(c)
+		// A file that only appears now is late, which does not make it busy.
+		c.noteBusy(xslices.Filter(paths, func(name string) bool { return c.Started[name] != "" }), c.Started, now)
+		c.Started = now
+		paths = c.lacking(now)
+	}
+	return paths
+}
+
+// changed returns the files that a test may have changed, and whether the container keeps changing them all. A
+// database adds to its binary journal by itself, but that may also be the only trace of a write.
+func (c *containerFiles) changed(ctx context.Context, list fileLister) (paths []string, areBusy bool) {
+	first := list(c)
+	if first == nil { // it keeps crashing, as it did at the checkpoint
+		return nil, false
+	}
+	// A reset during the test may have lost saved files, and recorded that state as Started.
+	paths = xslices.Distinct(slices.Concat(c.Started.differences(first), c.lacking(first)))
+	paths = slices.DeleteFunc(paths, c.isBusy)
+
+	now := first
+	for deadline := time.Now().Add(watchTime); len(paths) > 0 && time.Now().Before(deadline) && wait.For(ctx, watchInterval); {
+		now = list(c)
+		c.noteBusy(paths, first, now)
+		paths = slices.DeleteFunc(paths, c.isBusy)
+	}
+	return paths, !slices.ContainsFunc(paths, func(name string) bool { return now[name] == first[name] })
+}
+
+// noteBusy records the text files that have changed between two listings, such as a heartbeat.
+func (c *containerFiles) noteBusy(paths []string, before, now digests) {
+	for _, name := range paths {
+		if now != nil && now[name] != before[name] && (before.isText(name) || now.isText(name)) {
+			c.Busy = append(c.Busy, name)
 		}
 	}
 }
 
-// changed returns the files that a test may have changed. It rules out text files that change again
-// now. A database also adds to its binary journal by itself, and that may be the only trace of a write.
-func (c *containerFiles) changed(ctx context.Context, list fileLister) []string {
-	first := list(c.Pod, c.Name)
-	if first == nil { // it keeps crashing, as it did at the checkpoint
-		return nil
+var numbers = regexp.MustCompile(`[0-9]+`)
+
+// lacking returns the saved files that are not among the current ones. What a container writes when it starts,
+// such as a certificate or a rendered configuration, differs each time, and so may the number in a temporary
+// name. Such a file is back unless it is much smaller, as an empty database is.
+func (c *containerFiles) lacking(now digests) []string {
+	largest := map[string]int64{}
+	for name := range now {
+		pattern := numbers.ReplaceAllString(name, "0")
+		largest[pattern] = max(largest[pattern], now.size(name))
 	}
-	// A reset during the test may have lost saved files, and recorded that state as Started.
-	paths := xslices.Distinct(slices.Concat(c.Started.differences(first), c.Saved.missingIn(first)))
-	paths = slices.DeleteFunc(paths, c.isBusy)
-	for deadline := time.Now().Add(heartbeatTime); len(paths) > 0 && time.Now().Before(deadline); {
-		if !wait.For(ctx, watchInterval) {
-			break
-		}
-		now := list(c.Pod, c.Name)
-		for _, name := range paths {
-			if now != nil && now[name] != first[name] && (first.isText(name) || now.isText(name)) {
-				c.Busy = append(c.Busy, name)
-			}
-		}
-		paths = slices.DeleteFunc(paths, c.isBusy)
-	}
-	return paths
+	return slices.DeleteFunc(c.Saved.missingIn(now), func(name string) bool {
+		_, isStartup := slices.BinarySearch(c.Startup, name)
+		size, exists := largest[numbers.ReplaceAllString(name, "0")]
+		return c.isBusy(name) || isStartup && exists && 4*size >= 3*c.Saved.size(name)
+	})
 }

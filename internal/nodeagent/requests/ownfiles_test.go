@@ -5,6 +5,7 @@ package requests
 import (
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -43,7 +44,8 @@ func TestOnlyDataOutsideVolumesIsListed(t *testing.T) {
 			n.write("/proc/7/root/declared/table", "")
 			n.write("/proc/7/root/declared/mounted/file", "")
 
-			got := slices.Sorted(maps.Keys(n.writtenBy(process{pid: 7})))
+			written, _ := describe(n.treesSeenBy(process{pid: 7}))
+			got := slices.Sorted(maps.Keys(written))
 			expect(t, "files", got, []string{"/db/000003.log", "/declared/table", "/etc/catalog", "/tmp/rows"})
 		})
 	}
@@ -55,8 +57,9 @@ func TestCompareFiles(t *testing.T) {
 	for name, c := range map[string]struct {
 		isRestarted bool
 		// at returns the container's files in each second.
-		at   func(second int) digests
-		want []string
+		at       func(second int) digests
+		want     []string
+		wantBusy bool
 	}{
 		"kept and unchanged": {at: constant(digests{"/rows": seed})},
 		"a test's write":     {at: constant(digests{"/rows": textMark + "more"}), want: []string{"/rows"}},
@@ -67,7 +70,7 @@ func TestCompareFiles(t *testing.T) {
 		},
 		"a journal that keeps growing": {
 			at:   func(second int) digests { return digests{"/rows": seed, "/wal": fmt.Sprint(second)} },
-			want: []string{"/wal"},
+			want: []string{"/wal"}, wantBusy: true,
 		},
 		"restarted and written again": {isRestarted: true, at: constant(digests{"/rows": seed, "/new": "1"})},
 		"written a moment later": {
@@ -77,13 +80,16 @@ func TestCompareFiles(t *testing.T) {
 		"restarted and empty": {
 			isRestarted: true, at: constant(digests{"/rows": textMark + "empty"}), want: []string{"/rows"},
 		},
+		"restarted, with a heartbeat": {
+			isRestarted: true, at: func(second int) digests { return digests{"/rows": fmt.Sprint(textMark, second/10)} },
+		},
 		"restarted and gone": {isRestarted: true, at: constant(nil), want: []string{"/rows"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began, saved := time.Now(), digests{"/rows": seed}
 				record := fileRecord{Containers: []*containerFiles{{Pod: podA, Name: "c", Saved: saved, Started: saved}}}
-				list := func(types.UID, string) digests { return c.at(int(time.Since(began).Seconds())) }
+				list := func(*containerFiles) digests { return c.at(int(time.Since(began).Seconds())) }
 				kept := agentapi.CompareFiles{Kept: []types.UID{podA}}
 				request := kept
 				if c.isRestarted {
@@ -92,6 +98,7 @@ func TestCompareFiles(t *testing.T) {
 				var got []string
 				for _, change := range record.compare(t.Context(), request, list) {
 					got = append(got, change.Paths...)
+					expect(t, "are busy", change.AreBusy, c.wantBusy)
 				}
 				expect(t, "paths", got, c.want)
 
@@ -107,6 +114,60 @@ func TestCompareFiles(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAFileFromTheStartIsBackIfItIsWrittenAgain(t *testing.T) {
+	const file = "/tmp/certs12/tls.crt"
+	ready, rewritten := time.Unix(100, 0), digests{file: textMark + "996 2"}
+	for _, tt := range []struct {
+		name string
+		// created and changed are the times of the saved file, in milliseconds since the pod became Ready.
+		created, changed time.Duration
+		now              digests
+		wantLost         bool
+	}{
+		{name: "a new certificate", created: -900, changed: -100, now: rewritten},
+		{name: "in a pod without a probe", created: 1200, changed: 1204, now: rewritten},
+		{name: "in another temporary directory", now: digests{"/tmp/certs345/tls.crt": textMark + "1000 2"}},
+		{name: "it is much smaller", now: digests{file: textMark + "10 2"}, wantLost: true},
+		{name: "it is missing", now: digests{}, wantLost: true},
+		{name: "it was seeded at once", created: 100, changed: 500, now: rewritten, wantLost: true},
+		{name: "it was replaced later", created: 3000, changed: 3000, now: rewritten, wantLost: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			times := fileTimes{created: ready.Add(tt.created * time.Millisecond), changed: ready.Add(tt.changed * time.Millisecond)}
+			c := containerFiles{Saved: digests{file: textMark + "1000 1"}, Startup: startupFiles(map[string]fileTimes{file: times}, ready)}
+			expect(t, "is lost", len(c.lacking(tt.now)) > 0, tt.wantLost)
+		})
+	}
+}
+
+func TestARestartProvesWhetherFilesComeBack(t *testing.T) {
+	n := newFakeNode(t)
+	n.must(n.writeProof("ID", agentapi.Proof{Pods: map[types.UID]agentapi.SavedPod{
+		podA: {HasFiles: true}, podB: {HasFiles: true}, "kept": {HasFiles: true},
+	}}))
+
+	request := agentapi.CompareFiles{ID: "ID", Restarted: []types.UID{podA, podB}}
+	n.must(ownFiles{n.Node}.noteRestarts(request, []agentapi.FileChange{{Pod: podB}}))
+
+	expect(t, "pods", n.proofs()["ID"].Pods, map[types.UID]agentapi.SavedPod{podA: {}, podB: {HasFiles: true}, "kept": {HasFiles: true}})
+}
+
+func TestOnlyOldProofsOfSnapshotsArePruned(t *testing.T) {
+	n := newFakeNode(t)
+	want := []string{"CHECKPOINT"}
+	for i := range maxSnapshotProofs + 2 {
+		want = append(want, fmt.Sprintf("%s%02d", agentapi.SnapshotProofPrefix, i))
+	}
+	for i, id := range want {
+		n.must(n.writeProof(id, agentapi.Proof{}))
+		n.must(os.Chtimes(n.path(storeDir, id), time.Time{}, time.Unix(int64(i+1), 0)))
+	}
+
+	n.must(n.pruneSnapshotProofs())
+
+	expect(t, "proofs", n.names(storeDir), slices.Delete(want, 1, 3))
 }
 
 // Later releases must keep reading version 1.

@@ -8,7 +8,9 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"os"
 	"slices"
+	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
@@ -62,18 +64,54 @@ func (n *Node) record(ctx context.Context, r agentapi.Record) error {
 	for _, dir := range r.Pristine {
 		proof.Pristine[dir] = proof.Started[dir]
 	}
-	if r.IsNew {
-		withFiles, err := ownFiles{n}.save(ctx, r.ID, r.Pods)
-		if err != nil {
+	if r.SavesPulls {
+		proof.Pulls = n.pullRecords()
+	}
+	if r.Pods != nil {
+		var err error
+		if proof.Pods, err = n.savePods(ctx, r.ID, r.Pods); err != nil {
 			return err
 		}
-		ports := n.ports(r.Pods)
-		proof.Pulls, proof.Pods = n.pullRecords(), map[types.UID]agentapi.SavedPod{}
-		for _, pod := range r.Pods {
-			proof.Pods[pod] = agentapi.SavedPod{Ports: ports[pod], HasFiles: slices.Contains(withFiles, pod)}
+	}
+	if err := n.writeProof(r.ID, proof); err != nil {
+		return err
+	}
+	return n.pruneSnapshotProofs()
+}
+
+func (n *Node) savePods(ctx context.Context, id string, pods []agentapi.NewPod) (map[types.UID]agentapi.SavedPod, error) {
+	withFiles, err := ownFiles{n}.save(ctx, id, pods)
+	if err != nil {
+		return nil, err
+	}
+	ports := n.ports(xslices.Map(pods, func(pod agentapi.NewPod) types.UID { return pod.UID }))
+
+	saved := map[types.UID]agentapi.SavedPod{}
+	for _, pod := range pods {
+		saved[pod.UID] = agentapi.SavedPod{Ports: ports[pod.UID], HasFiles: slices.Contains(withFiles, pod.UID), Unsaved: pod.Unsaved}
+	}
+	return saved, nil
+}
+
+// maxSnapshotProofs is small, because every look at a node reads all proofs.
+const maxSnapshotProofs = 10
+
+// pruneSnapshotProofs keeps those that were saved or restored last.
+func (n *Node) pruneSnapshotProofs() error {
+	written := map[string]time.Time{}
+	for _, dir := range n.glob(storeDir + "/" + agentapi.SnapshotProofPrefix + "*") {
+		if info, err := os.Stat(n.path(dir)); err == nil {
+			written[dir] = info.ModTime()
 		}
 	}
-	return n.writeProof(r.ID, proof)
+	newestFirst := slices.SortedFunc(maps.Keys(written), func(a, b string) int { return written[b].Compare(written[a]) })
+
+	for _, dir := range newestFirst[min(len(newestFirst), maxSnapshotProofs):] {
+		if err := os.RemoveAll(n.path(dir)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // followImages gives the checkpoints' builds the IDs that they have in a new runtime, and the pull records of

@@ -8,11 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 
+	"github.com/kluster-project/kluster/internal/nodeagent/emptydirs"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
@@ -98,38 +98,14 @@ func (s seeder) fillOne(ctx context.Context, c criClient, seed agentapi.Seed) (*
 		return result, s.unhold(seed)
 	}
 
-	result, err = s.restoreAll(ctx, seed, progress.addresses)
-	if err != nil {
-		return nil, fmt.Errorf("restoring the emptyDir volumes of pod %s: %w", seed.Name, err)
-	}
-	if result.IsUndecided {
-		return result, nil
+	moves := movesOf(seed.Addresses, progress.addresses)
+	for dir, archive := range seed.Archives {
+		result.Outcomes[dir], err = s.restoreEmptyDir(ctx, dir, archive, moves)
+		if err != nil {
+			return nil, fmt.Errorf("restoring the emptyDir volumes of pod %s: %w", seed.Name, err)
+		}
 	}
 	return result, s.unhold(seed)
-}
-
-func (s seeder) restoreAll(ctx context.Context, seed agentapi.Seed, addresses []string) (*agentapi.Filled, error) {
-	outputs := map[string]initOutput{}
-	for dir := range seed.Archives {
-		output, err := s.readInitOutput(dir, seed, addresses)
-		if err != nil {
-			return nil, err
-		}
-		if output.dependsOnPublication() && seed.Publication == agentapi.MayPublish {
-			return &agentapi.Filled{Pod: seed.Pod, IsUndecided: true}, nil
-		}
-		outputs[dir] = output
-	}
-
-	result := &agentapi.Filled{Pod: seed.Pod, Outcomes: map[string]agentapi.Outcome{}}
-	for dir, output := range outputs {
-		outcome, err := s.restoreEmptyDir(ctx, output, seed, addresses)
-		if err != nil {
-			return nil, err
-		}
-		result.Outcomes[dir] = outcome
-	}
-	return result, nil
 }
 
 func (s seeder) unhold(seeds ...agentapi.Seed) error {
@@ -151,7 +127,7 @@ func isDir(file string) bool {
 // areSetUp reports whether the kubelet has mounted the volumes and applied the pod's fsGroup.
 func (s seeder) areSetUp(seed agentapi.Seed) bool {
 	for dir := range seed.Archives {
-		if !s.exists(strings.Replace(dir, "/volumes/", "/plugins/", 1), "ready") {
+		if !s.exists(emptydirs.Volume(dir).StateDir(), "ready") {
 			return false
 		}
 	}

@@ -71,6 +71,7 @@ func (n *Node) actions(reply *agentapi.Reply) handlers {
 	handle(h, agentapi.StepUnhold, func(_ context.Context, seeds []agentapi.Seed) error { return seeder{n}.unhold(seeds...) })
 	handle(h, agentapi.StepRecord, n.record)
 	answer(h, agentapi.StepCompareFiles, &reply.Files, ownFiles{n}.compare)
+	answer(h, agentapi.StepFindInitOnly, &reply.InitOnly, n.findInitOnly)
 
 	answer(h, agentapi.StepTryPulls, &reply.Pulls, n.tryPulls)
 	handle(h, agentapi.StepRecordLostPulls, n.recordLostPulls)

@@ -36,12 +36,28 @@ const (
 
 // HasRecord reports whether a command on a cluster is running, or has not reached its verdict.
 func HasRecord(ctx context.Context, env *cluster.Env, name string) (bool, error) {
-	c := &Cluster{Env: env, Options: Options{Cluster: name}}
-	if err := c.Reread(ctx); err != nil {
+	c, err := withRecord(ctx, env, name)
+	if err != nil {
 		return false, err
 	}
-	err := c.readRecord(ctx)
-	return !c.record.isEmpty(), err
+	return !c.record.isEmpty(), nil
+}
+
+// IsUpgrading reports whether the upgrade of a node has not finished.
+func IsUpgrading(ctx context.Context, env *cluster.Env, name string) (bool, error) {
+	c, err := withRecord(ctx, env, name)
+	if err != nil {
+		return false, err
+	}
+	return slices.ContainsFunc(c.record.unfinished(), func(n *NodeChange) bool { return n.Upgrade != nil }), nil
+}
+
+func withRecord(ctx context.Context, env *cluster.Env, name string) (*Cluster, error) {
+	c := &Cluster{Env: env, Options: Options{Cluster: name}}
+	if err := c.Reread(ctx); err != nil {
+		return nil, err
+	}
+	return c, c.readRecord(ctx)
 }
 
 // HasUnfinishedNodes reports whether Recover would have to change a node.

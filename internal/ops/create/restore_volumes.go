@@ -52,6 +52,11 @@ func restoreData(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Sna
 	}); err != nil {
 		return err
 	}
+	if !from.Content.VolumeData {
+		for _, v := range from.Content.Volumes {
+			step.Note("warning: volume %s is empty, because the snapshot has no volume data", v.Path)
+		}
+	}
 	if loadsImages(b.Batch, from) {
 		if err := loadImages(ctx, b, from, step); err != nil {
 			return err

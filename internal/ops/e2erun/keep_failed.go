@@ -47,7 +47,7 @@ func (k *keeper) keepFailed(ctx context.Context, name, spec, when string) {
 	file, err := k.snapshotPath()
 	if err == nil {
 		_, err = k.runner.Clusters.SaveSnapshot(ctx, snapshot.SaveOptions{
-			Cluster: name, Name: "failed", To: file, Volumes: true, Broken: true, Quiet: true, Recipients: k.opt.Recipients,
+			Cluster: name, Name: "failed", To: file, Broken: true, Quiet: true, Recipients: k.opt.Recipients,
 		})
 	}
 	k.cleanups.add(func() { // print the message after the run, because the progress display is using the terminal

@@ -50,7 +50,8 @@ type resetOptions struct {
 	prepared     []string
 	inBackground bool
 	// otherBuild is true if images differ from those that the cluster was created with.
-	otherBuild, reuse, restartPods bool
+	otherBuild, reuse bool
+	restart           reset.RestartPolicy
 	// mustBeNew makes it an error if the reset had anything to undo.
 	mustBeNew bool
 }
@@ -72,10 +73,10 @@ func (e *engine) create(ctx context.Context, cfg *clusterconfig.Cluster, creatio
 
 func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error {
 	request := reset.Options{
-		Cluster:     name,
-		Timeout:     opt.timeout,
-		RestartPods: opt.restartPods,
-		Load:        prepare.ImageSources(opt.images),
+		Cluster: name,
+		Timeout: opt.timeout,
+		Restart: opt.restart,
+		Load:    prepare.ImageSources(opt.images),
 	}
 	request.Pool = reset.PoolOptions{
 		Unused:     opt.clean,
@@ -104,7 +105,12 @@ func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error
 	case opt.mustBeNew && len(result.Changes)+len(result.Pods) > 0:
 		return errors.New("it has changed since it was created")
 	case opt.clean && len(result.Changes) > 0: // whatever changed the objects may have changed data too
-		return e.reset(ctx, name, resetOptions{timeout: opt.timeout, prepared: opt.prepared})
+		return e.reset(ctx, name, resetOptions{timeout: opt.timeout, prepared: opt.prepared, restart: opt.restart})
+	}
+	if !opt.mustBeNew {
+		for _, kept := range result.KeptPods {
+			e.env.Reporter.Note("%s", kept)
+		}
 	}
 	return nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -49,8 +50,9 @@ type fake struct {
 	image string
 	// hooks run during the call of the same name, such as "reset pool-1n-1", and give its result.
 	hooks map[string]func() error
-	// timeout is that of the last reset, and exited holds the IDs of processes that have exited.
+	// timeout and restart are those of the last reset, and exited holds the IDs of processes that have exited.
 	timeout time.Duration
+	restart reset.RestartPolicy
 	exited  []int
 }
 
@@ -105,7 +107,7 @@ func (f *fake) reset(_ context.Context, name string, opt resetOptions) error {
 	case opt.clean:
 		verb = "confirm"
 	}
-	return f.call(verb, name, func() { f.timeout = opt.timeout })
+	return f.call(verb, name, func() { f.timeout, f.restart = opt.timeout, opt.restart })
 }
 
 func (f *fake) saveEvidence(_ context.Context, name, _, _ string) error {

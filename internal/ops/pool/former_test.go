@@ -37,7 +37,7 @@ func TestLeaseTakesOverAVersion1Record(t *testing.T) {
 		want          []string
 	}{
 		"idle":            {`"state": "idle"`, "", []string{"reset"}},
-		"clean":           {`"state": "paused", "clean": true`, "", []string{"confirm"}},
+		"clean":           {`"state": "paused", "clean": true`, "", []string{"reset"}}, // its pods have not restarted
 		"rebuilt image":   {images + `"state": "idle"`, "new", []string{"load op into"}},
 		"before a reboot": {`"state": "leased", "holder": "boot/ns/7/1", "claim": "C"`, "", []string{"reset"}},
 		"killed holder":   {`"state": "leased", "holder": "a/ns/9/1", "claim": "C", "evidence": "dir"`, "", []string{"save", "reset"}},

@@ -11,6 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/naming"
 )
@@ -30,8 +31,8 @@ type Options struct {
 	// Reuse accepts a cluster that was created with another build of the prepared images, and whatever
 	// that build wrote.
 	Reuse bool
-	// RestartPods restarts the user's pods between leases, which also clears their memory and files.
-	RestartPods bool
+	// Restart selects the user's pods that start again between leases.
+	Restart reset.RestartPolicy
 	// Recreate gives each lease a new cluster, which is created in the background after the last lease.
 	Recreate bool
 	// Wait is the timeout for creating or resetting a cluster, not for waiting until one is free.

@@ -210,7 +210,7 @@ func (m maintainer) saveAndReset(ctx context.Context, r record) error {
 	if found != owned {
 		return errors.New("it was deleted")
 	}
-	if err := m.clusters.reset(ctx, r.Name, resetOptions{timeout: r.Timeout, inBackground: true, restartPods: r.RestartPods}); err != nil {
+	if err := m.clusters.reset(ctx, r.Name, resetOptions{timeout: r.Timeout, inBackground: true, restart: r.restartPolicy()}); err != nil {
 		return err
 	}
 	if kubeconfig, err := m.clusters.kubeconfig(ctx, r.Name, nil); err == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 )
 
 // useFunc takes over a reserved cluster that is clean.
@@ -40,7 +41,7 @@ func (q *request) isCleanEnough(r record) bool {
 	if q.Recreate {
 		return r.Clean && r.Recreate && len(q.changedImages(r)) == 0
 	}
-	return r.Clean && (r.RestartPods || r.Recreate || !q.RestartPods)
+	return r.Clean && (r.RestartPods || r.Recreate || r.restartPolicy() == q.Restart)
 }
 
 func (q *request) prepareAndUse(ctx context.Context, r *record, wasClean bool, use useFunc) error {
@@ -54,7 +55,9 @@ func (q *request) prepareAndUse(ctx context.Context, r *record, wasClean bool, u
 		err = context.Cause(ctx)
 	}
 	if err == nil {
-		r.RestartPods, r.Recreate = q.RestartPods, q.Recreate
+		r.RestartPods = q.Restart == reset.RestartAll
+		r.RestartsSafely = q.Restart == reset.RestartSafely
+		r.Recreate = q.Recreate
 		err = use(ctx, *r, kubeconfig)
 	}
 	switch {
@@ -80,7 +83,9 @@ func (q *request) prepare(ctx context.Context, r *record, wasClean bool) ([]byte
 		return nil, err
 	}
 	isUsedUp := !wasClean && (q.Recreate || r.Recreate)
-	if found == owned && r.Complete && !isUsedUp {
+	// Another lease's restart has cleared what the preparation seeded into memory.
+	lacksMemory := q.Restart == reset.RestartNone && r.restartPolicy() != reset.RestartNone && !r.Recreate
+	if found == owned && r.Complete && !isUsedUp && !lacksMemory {
 		kubeconfig, err := q.reuse(ctx, r, wasClean)
 		if err == nil || ctx.Err() != nil {
 			return kubeconfig, err
@@ -111,7 +116,10 @@ func (q *request) reuse(ctx context.Context, r *record, wasClean bool) ([]byte, 
 	opt := resetOptions{timeout: q.Wait, clean: wasClean, images: q.changedImages(*r), waits: q.Config.Prepare.Wait}
 	opt.prepared, opt.reuse, opt.mustBeNew = q.Config.Prepare.Images, q.Reuse, q.Recreate
 	opt.otherBuild = len(opt.images) > 0 && !slices.Equal(r.baseline(), q.key.images)
-	opt.restartPods = !wasClean && (q.RestartPods || r.RestartPods)
+	opt.restart = q.Restart
+	if r.RestartPods && !wasClean {
+		opt.restart = reset.RestartAll
+	}
 	if err := q.reset(ctx, r, opt); err != nil {
 		return nil, err
 	}

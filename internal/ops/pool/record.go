@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
+	"github.com/kluster-project/kluster/internal/ops/reset"
 )
 
 const recordVersion = 2
@@ -28,8 +29,9 @@ type record struct {
 	Timeout time.Duration `json:"timeout,omitempty"`
 	// Baseline is the value that Images had when the cluster was created, if that differs.
 	Baseline []string `json:"baseline,omitempty"`
-	// RestartPods is true if the last lease asked for it, so that the reset after it does it.
-	RestartPods bool `json:"restartPods,omitempty"`
+	// RestartPods and RestartsSafely hold the last lease's restart policy, which the reset after it follows.
+	RestartPods    bool `json:"restartPods,omitempty"`
+	RestartsSafely bool `json:"restartsSafely,omitempty"`
 	// Recreate is true if the last lease asked for a new cluster in place of that reset.
 	Recreate bool `json:"recreate,omitempty"`
 	// Deferred is true if only the next lease can reset the cluster, because that needs its images.
@@ -53,6 +55,16 @@ type record struct {
 	former *formerRecord
 	// abandoned is true if the cluster is free only because its reservation is no longer valid.
 	abandoned bool
+}
+
+func (r record) restartPolicy() reset.RestartPolicy {
+	switch {
+	case r.RestartPods:
+		return reset.RestartAll
+	case r.RestartsSafely:
+		return reset.RestartSafely
+	}
+	return reset.RestartNone
 }
 
 // baseline returns the digests of the images that the cluster was created with.

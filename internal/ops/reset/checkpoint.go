@@ -97,6 +97,8 @@ type source struct {
 	db      *etcddb.DB
 	volumes savedVolumes
 	work    work
+	// proofID names the nodes' record of this state.
+	proofID string
 	// swapped holds the objects that runtime swaps have changed since.
 	swapped work
 	// restoreVolume replaces a volume's directory with the saved one.
@@ -105,7 +107,7 @@ type source struct {
 
 // goal returns the saved state, with the work of its pods.
 func (s *source) goal(with work) goal {
-	return goal{newBaseline(s.swapped.applyTo(with.applyTo(stateOf(s.db)))), s.volumes, s.ID}
+	return goal{newBaseline(s.swapped.applyTo(with.applyTo(stateOf(s.db)))), s.volumes, s.proofID}
 }
 
 // target is a running cluster.

@@ -101,7 +101,7 @@ func sorted(changes []Change) []Change {
 }
 
 func (g goal) changes(seen *observation) []Change {
-	return sorted(slices.Concat(changesOf(g.saved.compare(seen.live)), g.volumeChanges(seen), g.nodeChanges(seen)))
+	return sorted(slices.Concat(changesOf(g.saved.compare(seen.live)), g.volumeChanges(seen), g.dataChanges(seen), g.nodeChanges(seen)))
 }
 
 // Diff returns what has changed since a checkpoint, or since the newest one if name is empty. It
@@ -122,7 +122,7 @@ func Diff(ctx context.Context, env *cluster.Env, clusterName, name string) ([]Ch
 		return nil, err
 	}
 	t.nodes = slices.Concat(t.nodes[:1], xslices.Filter(t.nodes[1:], isRunning))
-	seen, err := t.lookAtObjects(ctx, view{})
+	seen, err := t.lookAtObjects(ctx, view{measureVolumes: true})
 	if err != nil {
 		return nil, err
 	}

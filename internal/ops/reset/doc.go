@@ -3,7 +3,7 @@
 //
 // # Steps of a reset
 //
-//  1. Repair: start stopped nodes, recover from a killed command, and clear faults.
+//  1. Repair: start stopped nodes, clear faults, restore the nodes' files, and recover from a killed command.
 //  2. Stop: suspend the controllers and the pods that must start again, and delete the new objects.
 //  3. Restore: write the saved objects to etcd, once. Finalizers, webhooks and RBAC cannot block that,
 //     objects keep their UIDs, and watchers get every change.
@@ -40,18 +40,20 @@
 //
 // # emptyDir volumes
 //
-// A restarted pod's init containers find an empty "emptyDir", as they did the first time. The saved data
-// replaces their output before the other containers start. A volume gets all of its saved data, or none. It
-// gets none in these cases:
+// Each node records whether only init containers have written an "emptyDir" (see package emptydirs). Such a volume
+// is not saved, because they write it again. Any other one comes back whole, after the init containers and before
+// the other containers start, unless one of the pod's image tags names another build.
 //
-//   - One of the pod's image tags names another build.
-//   - Only init containers can write to the volume. They write it again, so it is not even saved.
-//   - Only init containers had written it, and the pod needs their new files. They had written it if each saved
-//     file exists again, and was last modified while they ran. The pod needs the new files if one has its new
-//     IP, or if an object that it may write has changed by the time that they end, such as a webhook's CA.
+// A new file stays only if it differs from the saved one in nothing but the pod's IP. The volume is "stale" if
+// the saved data replaces another file with that IP. It is also stale if the data replaces any new file of a pod
+// whose changes to objects the reset keeps.
 //
-// In any other volume, a new file stays if it differs from the saved one only in the pod's IP. If it differs
-// in more, the saved one replaces it, the volume is "stale", and a pool replaces the cluster.
+// # Files that are not saved
+//
+// A checkpoint records checksums of the files outside volumes, and in the "emptyDir" volumes that it lacks. Logs,
+// caches, PID files and heartbeats do not count. A pod that has other files restarts only if they have changed, or
+// if an earlier restart has brought them back. It does not restart for binary files that it keeps changing while
+// no test runs, but a pool then replaces the cluster.
 //
 // # What is not compared
 //
@@ -73,8 +75,10 @@
 //   - kluster finds the pods that write to the API from the RBAC rules of their ServiceAccounts. If a
 //     restarted pod writes with other credentials, the reset fails. If a client outside the cluster changes
 //     an object while an operator restarts, kluster attributes the change to the operator, and keeps it.
-//   - kluster cannot see the files and ports of a pod in gVisor or Kata. "snapshot restore" does not name the
-//     pods that lost files, or wait for their ports.
+//   - kluster cannot see the files and ports of a pod in gVisor or Kata, so it cannot tell what a restart loses.
+//   - A pod that keeps running keeps what it read from a ConfigMap or Secret that a test changed and changed back.
+//   - A node keeps the proofs of the ten snapshots that were saved or restored last. Without one, "snapshot restore"
+//     copies every volume, and restarts only changed pods.
 //   - If a node mounts a volume's path, or a path inside it, from the host, checkpoints and snapshots skip
 //     that volume, with a message.
 //   - A client may notice only after a reset that its server has restarted. If it then exits, the kubelet
@@ -100,8 +104,11 @@
 // treats volumes as changed. A checkpoint that has "emptyDirLimit" lists each node's "emptyDirs", whose
 // archives are with the other volumes.
 //
-// config/ID/files.json, version 1, lists the user's "containers". Each has checksums of its files outside
-// volumes, both as "saved" and after it last "started", and the paths that it keeps "busy".
+// config/ID/files.json, version 1, lists the user's "containers", and each unsaved emptyDir with its "dir". Each
+// has checksums of its files, both as "saved" and after it last "started", the paths that it wrote during its
+// "startup", and those that it keeps "busy".
+//
+// A snapshot has these two files too, with an ID of the form "snapshot-HASH".
 //
 // NAME.work holds what restarted pods wrote during the last reset. It is one line of JSON with a "version",
 // the "checkpoint" ID, and "objects": base64 etcd values by key, or "null" for a deleted object.

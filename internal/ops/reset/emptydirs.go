@@ -1,12 +1,13 @@
 package reset
 
 import (
+	"context"
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -55,14 +56,31 @@ func (n nodeState) volume(dir string) (agentapi.Volume, bool) {
 	return xslices.Find(n.listed, func(v agentapi.Volume) bool { return v.Dir == dir })
 }
 
-// emptyDirsWithData returns the volumes to save, by node name.
-func (b *baseline) emptyDirsWithData(seen *observation) map[string][]EmptyDir {
+// usedEmptyDirs returns the volumes that hold more than their init containers write again, by node name.
+func (t *target) usedEmptyDirs(ctx context.Context, running *baseline, seen *observation) (map[string][]EmptyDir, error) {
+	runs := map[string][]agentapi.InitRun{}
+	for _, pod := range running.userPods() {
+		runs[pod.Spec.NodeName] = append(runs[pod.Spec.NodeName], agentapi.InitRuns(pod)...)
+	}
+	replies, err := t.callNodes(ctx, func(n apiservers.Member) agentapi.Request {
+		if len(runs[n.Name]) == 0 {
+			return nil
+		}
+		return agentapi.Request{agentapi.StepFindInitOnly.With(runs[n.Name])}
+	})
+	initOnly := xslices.FlatMap(replies, func(reply agentapi.Reply) []string { return reply.InitOnly })
+	return running.emptyDirsWithData(seen, initOnly), err
+}
+
+func (b *baseline) emptyDirsWithData(seen *observation, initOnly []string) map[string][]EmptyDir {
 	all := map[string][]EmptyDir{}
 	for _, pod := range b.userPods() {
 		node := pod.Spec.NodeName
 		for _, dir := range emptyDirsOf(pod) {
-			v, _ := seen.nodes[node].volume(dir)
-			if v.Files > 0 && mayHaveWritten(pod, path.Base(dir)) {
+			v, exists := seen.nodes[node].volume(dir)
+			// A main container may have deleted all that the init containers wrote.
+			wasPrepared := slices.ContainsFunc(agentapi.InitRuns(pod), func(run agentapi.InitRun) bool { return run.Dir == dir })
+			if exists && (v.Files > 0 || wasPrepared) && isWritableAfterInit(pod, path.Base(dir)) && !slices.Contains(initOnly, dir) {
 				all[node] = append(all[node], EmptyDir{nameOf(pod), dir, v.TmpfsSize, v.Bytes > emptyDirLimit})
 			}
 		}
@@ -70,24 +88,11 @@ func (b *baseline) emptyDirsWithData(seen *observation) map[string][]EmptyDir {
 	return all
 }
 
-// mayHaveWritten reports whether a volume can hold more than the init containers write again.
-func mayHaveWritten(pod *corev1.Pod, volume string) bool {
-	if !slices.ContainsFunc(pod.Status.ContainerStatuses, hasRun) {
-		return false
-	}
-	isWritable := func(m corev1.VolumeMount) bool { return m.Name == volume && !m.ReadOnly }
-	for _, c := range slices.Concat(xslices.Filter(pod.Spec.InitContainers, isSidecar), pod.Spec.Containers) {
-		if slices.ContainsFunc(c.VolumeMounts, isWritable) {
-			return true
-		}
-	}
-	return false
-}
-
-func hasRun(c corev1.ContainerStatus) bool { return c.ContainerID != "" }
-
-func isSidecar(c corev1.Container) bool {
-	return c.RestartPolicy != nil && *c.RestartPolicy == corev1.ContainerRestartPolicyAlways
+// isWritableAfterInit reports whether a pod has started a container that can write to a volume.
+func isWritableAfterInit(pod *corev1.Pod, volume string) bool {
+	hasRun := slices.ContainsFunc(pod.Status.ContainerStatuses, func(c corev1.ContainerStatus) bool { return c.ContainerID != "" })
+	lasting := slices.Concat(xslices.Filter(pod.Spec.InitContainers, agentapi.IsSidecar), pod.Spec.Containers)
+	return hasRun && slices.ContainsFunc(lasting, func(c corev1.Container) bool { return agentapi.CanWrite(c, volume) })
 }
 
 func volumesToCopy(members []apiservers.Member, seen *observation, emptyDirs map[string][]EmptyDir) []localvolume.Volume {
@@ -114,33 +119,55 @@ func warnOfLargeEmptyDirs(reporter status.Reporter, info Info) {
 	}
 }
 
-// canRestore reports whether an emptyDir volume has its saved data after its pod has started again.
-func (g goal) canRestore(dir string) bool { return g.emptyDirs != nil && !g.emptyDirs[dir].TooLarge }
+// isUnsavedEmptyDir reports whether an emptyDir volume had data that was not saved, or may have had.
+func (g goal) isUnsavedEmptyDir(n nodeState, pod types.UID, dir string) bool {
+	saved, isRecorded := n.Proofs[g.id].Pods[pod]
+	return g.emptyDirs[dir].TooLarge || slices.Contains(saved.Unsaved, dir) || g.emptyDirs == nil && !isRecorded
+}
 
-// emptyDirActions returns what a plan does with the emptyDir volumes that have data.
-func (g goal) emptyDirActions(seen *observation, p plan) []VolumeResult {
+// emptyDirActions returns what a plan does with the emptyDir volumes that have data. lost lists the unsaved ones
+// whose files have not come back.
+func (g goal) emptyDirActions(seen *observation, p plan, lost []string) []VolumeResult {
 	var actions []VolumeResult
 	for _, pod := range g.saved.userPods() {
-		restarts, n := p.restarts.Has(keyOf(pod)), seen.nodes[pod.Spec.NodeName]
 		for _, dir := range emptyDirsOf(pod) {
-			result := VolumeResult{Node: pod.Spec.NodeName, Path: dir, Pod: nameOf(pod)}
-			_, isSaved := g.emptyDirs[dir]
-			switch {
-			case restarts && isSaved && g.runsOtherBuild(pod, n):
-				result.Action = VolumeEmptied
-			case restarts && !g.canRestore(dir):
-				result.Action = VolumeRestoredEmpty
-			case restarts && isSaved:
-				result.Action = VolumeRestored
-			case !restarts && !g.canRestore(dir) && g.hasChangedEmptyDir(pod, n, dir, p):
-				result.Action = VolumeKept
-			default:
-				continue
+			action := g.emptyDirAction(pod, seen.nodes[pod.Spec.NodeName], dir, p)
+			if slices.Contains(lost, dir) {
+				action = VolumeRestoredEmpty
 			}
-			actions = append(actions, result)
+			if action != "" {
+				actions = append(actions, VolumeResult{Action: action, Node: pod.Spec.NodeName, Path: dir, Pod: nameOf(pod)})
+			}
 		}
 	}
 	return actions
+}
+
+// emptyDirAction returns "" if there is nothing to report, or if the comparison of files decides.
+func (g goal) emptyDirAction(pod *corev1.Pod, n nodeState, dir string, p plan) VolumeAction {
+	isCompared := slices.Contains(n.Proofs[g.id].Pods[pod.UID].Unsaved, dir)
+	if !p.restarts.Has(keyOf(pod)) {
+		isLeftToComparison := isCompared && p.policy != RestartNone
+		if g.emptyDirs[dir].TooLarge && !isLeftToComparison && g.hasChangedEmptyDir(pod, n, dir, p) {
+			return VolumeKept
+		}
+		return ""
+	}
+
+	saved, hadData := g.emptyDirs[dir]
+	switch {
+	case isCompared:
+		return ""
+	case hadData && g.runsOtherBuild(pod, n):
+		return VolumeEmptied
+	case saved.TooLarge:
+		return VolumeRestoredEmpty
+	case hadData:
+		return VolumeRestored
+	case g.isUnsavedEmptyDir(n, pod.UID, dir):
+		return VolumeUnrecorded
+	}
+	return ""
 }
 
 // seedOf returns the data that a restarted pod gets back, if any.
@@ -157,7 +184,7 @@ func (g goal) seedOf(pod *corev1.Pod, n nodeState) (seed agentapi.Seed, exists b
 	isSeeded := func(m corev1.VolumeMount) bool { return seed.Archives[agentapi.EmptyDir(pod.UID, m.Name)] != "" }
 	for _, c := range pod.Spec.InitContainers {
 		seed.Held = append(seed.Held, c.Name)
-		if !isSidecar(c) && slices.ContainsFunc(c.VolumeMounts, isSeeded) {
+		if !agentapi.IsSidecar(c) && slices.ContainsFunc(c.VolumeMounts, isSeeded) {
 			seed.After, seed.Held = c.Name, nil
 		}
 	}
@@ -167,26 +194,5 @@ func (g goal) seedOf(pod *corev1.Pod, n nodeState) (seed agentapi.Seed, exists b
 	for _, address := range pod.Status.PodIPs {
 		seed.Addresses = append(seed.Addresses, address.IP)
 	}
-	seed.InitStarted, seed.InitEnded = initTimes(pod, seed.After)
-	if len(g.saved.grantsOf(pod, writeVerbs)) > 0 {
-		seed.Publication = agentapi.MayPublish
-	}
 	return seed, true
-}
-
-// initTimes returns when a pod's init containers have run, up to the named one. Both are zero if that is unknown.
-func initTimes(pod *corev1.Pod, last string) (started, ended time.Time) {
-	for _, c := range pod.Status.InitContainerStatuses {
-		run := c.State.Terminated
-		if run == nil {
-			continue
-		}
-		if started.IsZero() {
-			started = run.StartedAt.Time
-		}
-		if c.Name == last {
-			return started, run.FinishedAt.Time
-		}
-	}
-	return time.Time{}, time.Time{}
 }

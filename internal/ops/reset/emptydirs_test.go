@@ -3,10 +3,10 @@ package reset
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
@@ -35,7 +35,7 @@ func TestAnEmptyDirIsSavedUnlessOnlyInitContainersCanHaveWrittenIt(t *testing.T)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := mayHaveWritten(podFrom(t, c.spec, c.status), "scratch"); got != c.want {
+			if got := isWritableAfterInit(podFrom(t, c.spec, c.status), "scratch"); got != c.want {
 				t.Errorf("got %t, want %t", got, c.want)
 			}
 		})
@@ -65,53 +65,62 @@ func TestDataComesBackAfterTheInitContainersThatSeeIt(t *testing.T) {
 	}
 }
 
-func TestOnlyAPodThatCanWriteMayPublish(t *testing.T) {
-	const spec = "serviceAccountName: hook, containers: [{name: main}], initContainers: [{name: a, " + mountsScratch + "}]"
-	const status = "{initContainerStatuses: [{name: a, state: {terminated: {" +
-		"startedAt: '2027-01-01T00:00:00Z', finishedAt: '2027-01-01T00:00:07Z'}}}]}"
+func TestTheRecordDecidesWhetherAnEmptyDirIsSaved(t *testing.T) {
+	const spec = "volumes: [{name: scratch, emptyDir: {}}], containers: [{" + mountsScratch + "}], initContainers: [{name: a, " + mountsScratch + "}]"
+	const status = "{containerStatuses: [{containerID: 'cri://c'}], " +
+		"initContainerStatuses: [{name: a, containerID: 'cri://a', state: {terminated: {exitCode: 0}}}]}"
 	for _, tt := range []struct {
-		name, rule string
-		want       agentapi.Publication
+		name     string
+		files    int
+		initOnly []string
+		want     int
 	}{
-		{name: "it can write", rule: everything, want: agentapi.MayPublish},
-		{name: "it can only read", rule: "{apiGroups: ['*'], resources: ['*'], verbs: [get]}"},
+		{name: "only init containers wrote it", files: 1, initOnly: []string{scratchDir}},
+		{name: "a main container wrote to it", files: 1, want: 1},
+		{name: "a main container emptied it", want: 1},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w := newWorld(t, operator("hook", tt.rule), nil)
-			w.goal.emptyDirs = map[string]EmptyDir{scratchDir: {Dir: scratchDir}}
+			w := newWorld(t, objects{pods + "ns/db": podWith("db", "", spec, status)}, nil)
+			w.seen.nodes["a"] = nodeState{listed: []agentapi.Volume{{Dir: scratchDir, Files: tt.files}}}
 
-			seed, _ := w.goal.seedOf(podFrom(t, spec, status), nodeState{})
-
-			if took := seed.InitEnded.Sub(seed.InitStarted); seed.Publication != tt.want || took != 7*time.Second {
-				t.Errorf("got %q and init containers that took %s, want %q and 7s", seed.Publication, took, tt.want)
+			if got := w.goal.saved.emptyDirsWithData(w.seen, tt.initOnly)["a"]; len(got) != tt.want {
+				t.Errorf("saves %v, want %d volumes", got, tt.want)
 			}
 		})
 	}
 }
 
-func TestAPoolReplacesAClusterOnlyIfAVolumeIsLostOrStale(t *testing.T) {
+func TestAResetFailsOnlyIfAVolumeIsLostOrStale(t *testing.T) {
+	published := objects{configMaps + "ns/ca": "{apiVersion: v1, kind: ConfigMap, metadata: {name: ca, namespace: ns}}"}
+	const leasesOnly = "{apiGroups: [coordination.k8s.io], resources: [leases], verbs: ['*']}"
 	for _, tt := range []struct {
-		name    string
-		outcome agentapi.Outcome
-		want    VolumeAction
+		name, rule string
+		changes    objects
+		outcome    agentapi.Outcome
+		want       VolumeAction
 	}{
-		{name: "restored", outcome: agentapi.Restored, want: VolumeRestored},
-		{name: "generated again", outcome: agentapi.Regenerated, want: VolumeLeftNew},
+		{name: "restored", rule: everything, changes: published, outcome: agentapi.Restored, want: VolumeRestored},
 		{name: "an old address", outcome: agentapi.Stale, want: VolumeStale},
 		{name: "too late", outcome: agentapi.TooLate, want: VolumeLost},
+		{name: "other output", rule: everything, outcome: agentapi.Replaced, want: VolumeRestored},
+		{name: "other output and a new object", rule: everything, changes: published, outcome: agentapi.Replaced, want: VolumeStale},
+		{name: "other output and another pod's object", rule: leasesOnly, changes: published, outcome: agentapi.Replaced, want: VolumeRestored},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			w, n := application(t)
-			w.seen.nodes["a"] = *n
-			filled := agentapi.Filled{Outcomes: map[string]agentapi.Outcome{scratchDir: tt.outcome}}
+			pod := podWith("db", "", "serviceAccountName: db, volumes: [{name: scratch, emptyDir: {}}]", readyStatus)
+			w := newWorld(t, operator("db", tt.rule).with(objects{pods + "ns/db": pod}), tt.changes)
+			w.goal.emptyDirs = map[string]EmptyDir{scratchDir: {Dir: scratchDir}}
 			r := &reset{goal: w.goal, seen: w.seen, plan: plan{restarts: keysOf("db")}}
-			r.seeding = seeding{"db": {filled: filled}}
+			r.seeding = seeding{"db": {Seed: agentapi.Seed{Pod: "db"}, outcomes: map[string]agentapi.Outcome{scratchDir: tt.outcome}}}
 
-			results := r.emptyDirResults()
+			result := Result{Volumes: r.emptyDirResults()}
 
-			wantErr := tt.want == VolumeLost || tt.want == VolumeStale
-			if err := checkRestored(results); results[0].Action != tt.want || (err != nil) != wantErr {
-				t.Errorf("got %q and the error %v, want %q, and an error: %t", results[0].Action, err, tt.want, wantErr)
+			wantCode := failure.CodeTests
+			if tt.want == VolumeRestored {
+				wantCode = failure.CodeOK
+			}
+			if got, code := result.Volumes[0].Action, failure.Code(result.err("it")); got != tt.want || code != wantCode {
+				t.Errorf("got %q and status %d, want %q and %d", got, code, tt.want, wantCode)
 			}
 		})
 	}
@@ -143,7 +152,7 @@ func TestSavedDataNeverReachesAnotherBuild(t *testing.T) {
 			w.seen.nodes["a"] = *n
 			p := plan{restarts: keysOf("db")}
 
-			if got := w.goal.emptyDirActions(w.seen, p)[0].Action; got != c.want {
+			if got := w.goal.emptyDirActions(w.seen, p, nil)[0].Action; got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			seeds := seeding{}.begin(w.goal, "a", w.seen, w.goal.saved.restarted(p))

@@ -54,6 +54,8 @@ type observation struct {
 	todo []string
 	// broken says why the control plane does not work, or is empty if it does.
 	broken string
+	// hasFingerprints is true if the volumes were measured.
+	hasFingerprints bool
 }
 
 // nodeState is what a node reports about itself.
@@ -98,7 +100,7 @@ func (v view) request(withObjects bool) agentapi.Request {
 
 // look observes the cluster, with one request to each node.
 func (t *target) look(ctx context.Context, v view) (*observation, error) {
-	seen := &observation{at: time.Now(), nodes: map[string]nodeState{}}
+	seen := &observation{at: time.Now(), nodes: map[string]nodeState{}, hasFingerprints: v.measureVolumes}
 	var mu sync.Mutex
 	err := xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n apiservers.Member) error {
 		reply, err := agentclient.Call(ctx, t.Env, n.Node, v.request(n.ID == t.nodes[0].ID)...)

@@ -2,20 +2,21 @@ package reset
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
-// A reset cannot restore what a container wrote outside its volumes. It reports the loss of such files,
-// and a pool gives up the cluster.
+// A reset cannot restore what a container wrote outside its volumes, or to an emptyDir volume that was not saved.
+// This file finds out whether a test has changed such files, and whether a restart has lost them.
 
 // LostFiles describes the files outside volumes that a container had at the checkpoint, and did not
 // write again when it restarted.
@@ -28,35 +29,67 @@ type LostFiles struct {
 	Count int      `json:"count"`
 }
 
-func (l LostFiles) String() string { return l.describe("lost") }
-
-func (l LostFiles) describe(verb string) string {
-	paths := strings.Join(l.Files, ", ")
-	if more := l.Count - len(l.Files); more > 0 {
-		paths += fmt.Sprintf(" and %d more", more)
-	}
-	return fmt.Sprintf("pod %s %s files outside its volumes (container %s: %s); keep data in a volume, such as an emptyDir",
-		l.Pod, verb, l.Container, paths)
+func (l LostFiles) String() string {
+	return fmt.Sprintf("pod %s lost files outside its volumes (container %s: %s)", l.Pod, l.Container, listPaths(l.Files, l.Count))
 }
 
-// filesToCompare returns the request for a node, or nil. Only a pool must know what a test has written
-// to pods that keep running.
-func (g goal) filesToCompare(node string, seen *observation, p plan) *agentapi.CompareFiles {
-	request := &agentapi.CompareFiles{ID: g.id}
-	for _, pod := range g.saved.userPods() {
-		_, isRecorded := seen.nodes[node].Proofs[g.id].Pods[pod.UID]
-		switch {
-		case !isRecorded || pod.Spec.NodeName != node || wasCrashing(pod):
-		case p.restarts.Has(keyOf(pod)):
-			request.Restarted = append(request.Restarted, pod.UID)
-		case p.isPooled && !p.isUnused:
-			request.Kept = append(request.Kept, pod.UID)
-		}
+func listPaths(first []string, count int) string {
+	paths := strings.Join(first, ", ")
+	if more := count - len(first); more > 0 {
+		paths += fmt.Sprintf(" and %d more", more)
 	}
-	if len(request.Restarted)+len(request.Kept) == 0 {
+	return paths
+}
+
+// podsWithRecordedFiles returns the pods whose files the nodes can compare.
+func (g goal) podsWithRecordedFiles(seen *observation) []*corev1.Pod {
+	return xslices.Filter(g.saved.userPods(), func(pod *corev1.Pod) bool {
+		_, isRecorded := seen.nodes[pod.Spec.NodeName].Proofs[g.id].Pods[pod.UID]
+		return isRecorded && !wasCrashing(pod)
+	})
+}
+
+// podsToCompare returns the pods that keep running only if a test has not changed their files.
+func (g goal) podsToCompare(seen *observation, p plan) []*corev1.Pod {
+	if p.isUnused || p.policy == RestartNone && !p.isPooled {
 		return nil
 	}
-	return request
+	restarts := g.extend(p, seen).restarts
+	return xslices.Filter(g.podsWithRecordedFiles(seen), func(pod *corev1.Pod) bool {
+		return !restarts.Has(keyOf(pod)) && (p.isPooled || g.saved.isApplication(pod))
+	})
+}
+
+func (r *reset) comparesKeptPods() bool { return len(r.goal.podsToCompare(r.seen, r.plan)) > 0 }
+
+func (r *reset) findChangedPods(ctx context.Context) error {
+	changes, err := r.compareFiles(ctx, r.goal.podsToCompare(r.seen, r.plan), func(uids []types.UID) agentapi.CompareFiles {
+		return agentapi.CompareFiles{ID: r.goal.id, Kept: uids}
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.noteChangedFiles(changes); err != nil {
+		return err
+	}
+	return r.look(ctx) // the comparison may have taken seconds
+}
+
+// noteChangedFiles makes the changed pods start again. A pool gives up the cluster if one must keep running.
+func (r *reset) noteChangedFiles(changes []agentapi.FileChange) error {
+	r.plan.changedPods = sets.New[string]()
+	for _, change := range changes {
+		pod := r.goal.saved.userPod(change.Pod)
+		mustKeep := change.AreBusy || r.plan.policy == RestartNone || !r.goal.saved.isApplication(pod)
+		switch {
+		case !mustKeep:
+			r.plan.changedPods.Insert(keyOf(pod))
+		case r.plan.isPooled:
+			return fmt.Errorf("pod %s has changed files that a reset cannot restore (%s); keep data in a volume",
+				nameOf(pod), listPaths(change.Paths, change.Count))
+		}
+	}
+	return nil
 }
 
 func (r *reset) checksPods() bool { return r.opt.pooled || len(r.restartedUserPods()) > 0 }
@@ -68,36 +101,36 @@ func (r *reset) checkPods(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.compareFiles(ctx)
-}
 
-func (r *reset) compareFiles(ctx context.Context) error {
-	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) agentapi.Request {
-		compare := r.goal.filesToCompare(n.Name, r.seen, r.plan)
-		if compare == nil {
-			return nil
-		}
-		return agentapi.Request{agentapi.StepCompareFiles.With(*compare)}
+	restarted := xslices.Filter(r.goal.podsWithRecordedFiles(r.seen), func(pod *corev1.Pod) bool {
+		return r.plan.restarts.Has(keyOf(pod)) && !belongsToJob(pod) // a Job's pod may have ended by now
 	})
-	if err != nil {
-		return err
-	}
-	return r.noteFiles(xslices.FlatMap(replies, func(reply agentapi.Reply) []agentapi.FileChange { return reply.Files }))
+	changes, err := r.compareFiles(ctx, restarted, func(uids []types.UID) agentapi.CompareFiles {
+		return agentapi.CompareFiles{ID: r.goal.id, Restarted: uids}
+	})
+	r.noteLostFiles(changes)
+	return err
 }
 
-// noteFiles puts the lost files into the result. In a pool, any difference is an error.
-func (r *reset) noteFiles(changes []agentapi.FileChange) error {
+func (r *reset) noteLostFiles(changes []agentapi.FileChange) {
 	for _, change := range changes {
-		pod, _ := xslices.Find(r.goal.saved.userPods(), func(pod *corev1.Pod) bool { return pod.UID == change.Pod })
-		files := LostFiles{Pod: nameOf(pod), Container: change.Container, Files: change.Paths, Count: change.Count}
-		if !r.plan.restarts.Has(keyOf(pod)) {
-			return errors.New(files.describe("has changed"))
+		if change.Dir != "" {
+			r.lostEmptyDirs = append(r.lostEmptyDirs, change.Dir)
+			continue
 		}
-		if r.plan.isPooled {
-			return errors.New(files.String())
-		}
-		r.result.LostFiles = append(r.result.LostFiles, files)
+		name := nameOf(r.goal.saved.userPod(change.Pod))
+		r.result.LostFiles = append(r.result.LostFiles, LostFiles{Pod: name, Container: change.Container, Files: change.Paths, Count: change.Count})
 	}
 	slices.SortFunc(r.result.LostFiles, func(a, b LostFiles) int { return strings.Compare(a.String(), b.String()) })
-	return nil
+}
+
+// compareFiles sends a request to each node that has one of the pods.
+func (r *reset) compareFiles(ctx context.Context, all []*corev1.Pod, request func([]types.UID) agentapi.CompareFiles) ([]agentapi.FileChange, error) {
+	replies, err := r.target.callNodes(ctx, func(n apiservers.Member) agentapi.Request {
+		if uids := uidsOn(n.Name, all); len(uids) > 0 {
+			return agentapi.Request{agentapi.StepCompareFiles.With(request(uids))}
+		}
+		return nil
+	})
+	return xslices.FlatMap(replies, func(reply agentapi.Reply) []agentapi.FileChange { return reply.Files }), err
 }

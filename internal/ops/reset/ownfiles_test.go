@@ -5,52 +5,59 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
-func TestFilesOutsideVolumesAreReportedOrCostAPoolItsCluster(t *testing.T) {
-	const files = " files outside its volumes (container c: /rows and 1 more)"
-	for name, c := range map[string]struct {
-		plan              plan
-		compares          string
-		wantLost, wantErr string
+func TestAPodWhoseFilesATestHasChanged(t *testing.T) {
+	for _, tt := range []struct {
+		name                  string
+		plan                  plan
+		areBusy               bool
+		compares              string
+		wantRestart, wantsErr bool
 	}{
-		"a reset that keeps the pod": {},
-		"a reset that restarts it": {
-			plan: plan{restarts: keysOf("db")}, compares: "[db] []", wantLost: "pod ns/db lost" + files,
-		},
-		"a pool that restarts it": {
-			plan: plan{restarts: keysOf("db"), isPooled: true}, compares: "[db] [client]", wantErr: "pod ns/db lost" + files,
-		},
-		"a pool that keeps it": {
-			plan: plan{isPooled: true}, compares: "[] [client db]", wantErr: "pod ns/db has changed" + files,
-		},
-		"a pool in which no test ran": {plan: plan{isPooled: true, isUnused: true}},
+		{name: "starts again", compares: "[ns/db]", wantRestart: true},
+		{name: "starts again in a pool", plan: plan{isPooled: true}, compares: "[ns/db]", wantRestart: true},
+		{name: "stays if it writes by itself", areBusy: true, compares: "[ns/db]"},
+		{name: "costs a pool its cluster if it writes by itself", plan: plan{isPooled: true}, areBusy: true, compares: "[ns/db]", wantsErr: true},
+		{name: "is not compared without restarts", plan: plan{policy: RestartNone}, compares: "[]"},
+		{name: "costs a pool without restarts its cluster", plan: plan{policy: RestartNone, isPooled: true}, compares: "[ns/client ns/db]", wantsErr: true},
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(tt.name, func(t *testing.T) {
 			w, n := application(t)
+			n.Proofs["ID"].Pods["db"] = agentapi.SavedPod{HasFiles: true}
 			w.seen.nodes["a"] = *n
-			request := w.goal.filesToCompare("a", w.seen, c.plan)
-			if request == nil {
-				if c.compares != "" {
-					t.Fatalf("compares nothing, want %s", c.compares)
-				}
-				return
+			if got := fmt.Sprint(xslices.Map(w.goal.podsToCompare(w.seen, tt.plan), nameOf)); got != tt.compares {
+				t.Errorf("compares %s, want %s", got, tt.compares)
 			}
-			if got := fmt.Sprint(request.Restarted, request.Kept); got != c.compares {
-				t.Errorf("compares %s, want %s", got, c.compares)
-			}
-			r := &reset{goal: w.goal, plan: c.plan}
-			var gotLost, gotErr string
-			if err := r.noteFiles([]agentapi.FileChange{{Pod: "db", Container: "c", Paths: []string{"/rows"}, Count: 2}}); err != nil {
-				gotErr, _, _ = strings.Cut(err.Error(), ";")
-			}
-			for _, lost := range r.result.LostFiles {
-				gotLost, _, _ = strings.Cut(lost.String(), ";")
-			}
-			if gotLost != c.wantLost || gotErr != c.wantErr {
-				t.Errorf("got the warning %q and the error %q, want %q and %q", gotLost, gotErr, c.wantLost, c.wantErr)
+			r := &reset{goal: w.goal, plan: tt.plan}
+
+			err := r.noteChangedFiles([]agentapi.FileChange{{Pod: "db", Paths: []string{"/rows"}, Count: 1, AreBusy: tt.areBusy}})
+
+			if got := r.plan.changedPods.Len() > 0; got != tt.wantRestart || (err != nil) != tt.wantsErr {
+				t.Errorf("got a restart: %t, and the error %v; want %t, and an error: %t", got, err, tt.wantRestart, tt.wantsErr)
 			}
 		})
+	}
+}
+
+func TestLostFilesGiveStatus3(t *testing.T) {
+	for want, change := range map[string]agentapi.FileChange{
+		"pod ns/db lost files outside its volumes (container c: /rows and 1 more)": {Container: "c"},
+		`emptyDir "scratch" of pod ns/db has lost its data`:                        {Dir: scratchDir},
+	} {
+		w, n := application(t)
+		w.seen.nodes["a"] = *n
+		r := &reset{goal: w.goal, seen: w.seen, planned: w.seen, plan: plan{restarts: keysOf("db")}}
+		change.Pod, change.Paths, change.Count = "db", []string{"/rows"}, 2
+
+		r.noteLostFiles([]agentapi.FileChange{change})
+		r.completeResult()
+
+		if err := r.result.err("it"); failure.Code(err) != failure.CodeTests || !strings.Contains(err.Error(), want) {
+			t.Errorf("got the error %v, want status 3 and %q", err, want)
+		}
 	}
 }

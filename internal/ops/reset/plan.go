@@ -16,7 +16,7 @@ import (
 type goal struct {
 	saved *baseline
 	savedVolumes
-	// id is the checkpoint's ID, under which the nodes store their part of it. A snapshot has none.
+	// id names the nodes' part of the checkpoint or snapshot.
 	id string
 }
 
@@ -41,9 +41,13 @@ type plan struct {
 	// watches is true if something may still react after the cluster is ready.
 	watches bool
 
-	// allVolumes, allPods and images are what --volumes, --restart-pods and --load request.
-	allVolumes, allPods bool
-	images              []string
+	// changedPods holds the keys of the pods whose unsaved files a test has changed.
+	changedPods sets.Set[string]
+
+	// allVolumes, policy and images are what --volumes, --restart-pods and --load request.
+	allVolumes bool
+	policy     RestartPolicy
+	images     []string
 	// isUnused is true if no test has run since the last reset, so files need no comparison.
 	isUnused bool
 	// isPooled is true if the cluster must end up like a new one.
@@ -121,8 +125,8 @@ func affectsMetalLB(d difference) bool {
 func (g goal) extendForPods(p *plan, seen *observation, undone []difference) {
 	p.restores = g.restores(seen, *p)
 	p.restarts = g.saved.podsWhere(seen.live, func(saved, now *corev1.Pod) bool {
-		isRequested := p.allPods && g.saved.isApplication(saved)
-		return p.restarts.Has(keyOf(saved)) || isRequested || !g.isProven(saved, now, seen, *p, undone)
+		isPlanned := p.restarts.Has(keyOf(saved)) || p.changedPods.Has(keyOf(saved))
+		return isPlanned || g.restartsUnchanged(saved, seen, *p) || !g.isProven(saved, now, seen, *p, undone)
 	})
 	p.restores = g.restores(seen, *p) // again, for the volumes whose pods all restart
 	for _, pod := range g.saved.restarted(*p) {

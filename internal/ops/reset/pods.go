@@ -77,6 +77,11 @@ func (b *baseline) userPods() []*corev1.Pod {
 	return podsAt(b.state, b.podsWhere(nil, func(saved, _ *corev1.Pod) bool { return b.isUsers(saved) }))
 }
 
+func (b *baseline) userPod(uid types.UID) *corev1.Pod {
+	pod, _ := xslices.Find(b.userPods(), func(pod *corev1.Pod) bool { return pod.UID == uid })
+	return pod
+}
+
 func podsAt(saved state, keys sets.Set[string]) []*corev1.Pod {
 	return xslices.Map(sets.List(keys), func(key string) *corev1.Pod { return as[corev1.Pod](saved[key]) })
 }

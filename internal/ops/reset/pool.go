@@ -38,7 +38,7 @@ var ErrImagesChanged = errors.New("an image of the cluster was replaced, removed
 // Recycle resets a pool's cluster to its state right after cluster creation, and deletes all
 // checkpoints saved since then. It fails if a reset cannot return the cluster to that state.
 func Recycle(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
-	opt.pooled, opt.Volumes = true, true
+	opt.pooled = true
 	return run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) {
 		from, err := t.loadWith(ctx, "get_only", Created)
 		if err == nil && from.Replaced {
@@ -110,7 +110,7 @@ func (s *source) checkOtherBuild(saved *baseline, images []string, anyData bool)
 // checkRestored returns an error if an emptyDir volume is left without its saved data. A lease has
 // accepted another build before it gets here.
 func checkRestored(volumes []VolumeResult) error {
-	harmless := []VolumeAction{VolumeRestored, VolumeEmptied, VolumeLeftNew}
+	harmless := []VolumeAction{VolumeRestored, VolumeEmptied}
 	for _, v := range volumes {
 		if v.Pod != "" && !slices.Contains(harmless, v.Action) {
 			return fmt.Errorf("emptyDir %q of pod %s cannot get its data back", path.Base(v.Path), v.Pod)

@@ -3,6 +3,7 @@ package reset
 import (
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -11,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
-// This file has the rule for pods: one keeps running only if it is proven unchanged. docs/reset.md states
-// the same rule.
+// This file has the first rule for pods: one keeps running only if it is proven unchanged. policy.go has the
+// second.
 
 // isProven reports whether a pod runs its saved containers and images, is as ready as it was, and uses
 // nothing that the reset restores. now is nil if the pod no longer exists.
@@ -123,7 +124,9 @@ func (g goal) usesRestoredData(pod *corev1.Pod, n nodeState, p plan) bool {
 	if p.reloads(pod) || slices.Contains(p.distrusted, node) || slices.ContainsFunc(p.restores[node], isMounted) {
 		return true
 	}
-	isStale := func(dir string) bool { return g.canRestore(dir) && g.hasChangedEmptyDir(pod, n, dir, p) }
+	isStale := func(dir string) bool {
+		return !g.isUnsavedEmptyDir(n, pod.UID, dir) && g.hasChangedEmptyDir(pod, n, dir, p)
+	}
 	return slices.ContainsFunc(emptyDirsOf(pod), isStale) && g.saved.isUsers(pod)
 }
 
@@ -204,6 +207,37 @@ func (g goal) record(node string, seen *observation) *agentapi.Record {
 	return record
 }
 
+// firstRecord is like record, for a checkpoint or snapshot that is being saved. copied lists the directories of the
+// persistent volumes that it has, and unsaved the emptyDir volumes whose data it lacks.
+func (g goal) firstRecord(node string, seen *observation, copied []string, unsaved []EmptyDir) *agentapi.Record {
+	record := g.record(node, seen)
+	record.Pristine = slices.Concat(copied, g.saved.emptyDirsOn(node))
+	record.Pods = []agentapi.NewPod{}
+	for _, pod := range g.saved.userPods() {
+		if pod.Spec.NodeName != node && pod.Spec.NodeName != "" {
+			continue
+		}
+		newPod := agentapi.NewPod{UID: pod.UID, ReadySince: readySince(pod)}
+		for _, e := range unsaved {
+			if e.Pod == nameOf(pod) {
+				newPod.Unsaved = append(newPod.Unsaved, e.Dir)
+			}
+		}
+		record.Pods = append(record.Pods, newPod)
+	}
+	return record
+}
+
+// readySince returns the zero time for a pod that is not Ready.
+func readySince(pod *corev1.Pod) time.Time {
+	for _, c := range pod.Status.Conditions {
+		if c.Type == corev1.ContainersReady && c.Status == corev1.ConditionTrue {
+			return c.LastTransitionTime.Time
+		}
+	}
+	return time.Time{}
+}
+
 // startedVolumes returns the volumes on a node that had their saved data when a plan's pods started.
 func (g goal) startedVolumes(node string, seen *observation, p plan) []string {
 	dirs := slices.Clone(p.restores[node])
@@ -213,8 +247,11 @@ func (g goal) startedVolumes(node string, seen *observation, p plan) []string {
 		}
 	}
 	kept := g.saved.podUIDs().Difference(uidsOf(g.saved.restarted(p)))
-	for _, v := range seen.nodes[node].listed {
-		if v.Pod != "" && !kept.Has(v.Pod) && g.canRestore(v.Dir) {
+	n := seen.nodes[node]
+	for _, v := range n.listed {
+		// Nothing else would remember that a volume without a record of its files has lost them.
+		isCompared := slices.Contains(n.Proofs[g.id].Pods[v.Pod].Unsaved, v.Dir)
+		if v.Pod != "" && !kept.Has(v.Pod) && (isCompared || !g.isUnsavedEmptyDir(n, v.Pod, v.Dir)) {
 			dirs = append(dirs, v.Dir)
 		}
 	}

@@ -144,21 +144,23 @@ func TestAnEmptyDirIsNeverEmptiedSilently(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, n := application(t)
 			w.goal.emptyDirs[scratchDir] = EmptyDir{TooLarge: c.tooLarge}
-			w.plan.allPods = c.forced
+			if c.forced {
+				w.plan.policy = RestartAll
+			}
 			n.Unready = []string{c.unready}
 			if c.written {
 				n.listed[1].Fingerprint = "2"
 			}
 			w.seen.nodes["a"] = *n
 			var got VolumeAction
-			for _, result := range w.goal.emptyDirActions(w.seen, w.extend()) {
+			for _, result := range w.goal.emptyDirActions(w.seen, w.extend(), nil) {
 				got = result.Action
 			}
 			if got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			wantError := c.want != "" && c.want != VolumeRestored
-			if err := checkRestored(w.goal.emptyDirActions(w.seen, w.plan)); (err != nil) != wantError {
+			if err := checkRestored(w.goal.emptyDirActions(w.seen, w.plan, nil)); (err != nil) != wantError {
 				t.Errorf("a pool gets %v, want an error: %t", err, wantError)
 			}
 		})

@@ -33,11 +33,11 @@ func openImages(ctx context.Context, env *cluster.Env, all []load.Options) ([]im
 
 // checkReplaceable refuses to replace a checkpoint's volume data with the current data.
 func checkReplaceable(from *source, opt Options) error {
-	if len(opt.Load) == 0 || opt.Volumes || !from.hasVolumes() {
+	if len(opt.Load) == 0 || !opt.KeepVolumes || !from.hasVolumes() {
 		return nil
 	}
 	return failure.New(fmt.Sprintf("%s has volumes, and saving it again would replace their saved data", from.title),
-		failure.Exit(failure.CodeUsage), failure.Hint("add --volumes to restore that data first"))
+		failure.Exit(failure.CodeUsage), failure.Hint("omit --volumes=false, so that the reset restores that data first"))
 }
 
 // replacesCheckpoint is false in a pool, whose checkpoint never changes.

@@ -24,7 +24,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/faultrecord"
 	"github.com/kluster-project/kluster/internal/cluster/traffic"
 	"github.com/kluster-project/kluster/internal/evidence/nodehistory"
-	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/fault"
 	"github.com/kluster-project/kluster/internal/ops/load"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -38,10 +37,9 @@ type Options struct {
 	Cluster, Name string
 	// Hard forces a full etcd restore and control plane restart, instead of editing the live etcd.
 	Hard bool
-	// Volumes also restores the data in the volumes that existed when the checkpoint was saved.
-	Volumes bool
-	// RestartPods restarts all of the user's pods, which also clears their memory and files.
-	RestartPods bool
+	// KeepVolumes leaves the data in the existing volumes as it is.
+	KeepVolumes bool
+	Restart     RestartPolicy
 	// Timeout limits the whole operation. It defaults to five minutes.
 	Timeout time.Duration
 	// Load holds images to load during the reset. The pods that use them restart, and the new state
@@ -52,63 +50,6 @@ type Options struct {
 	pooled bool
 }
 
-// Result is the outcome of a reset.
-type Result struct {
-	Cluster    string `json:"cluster"`
-	Checkpoint string `json:"checkpoint"`
-	// Path is "live", "restart" or "hard". docs/reset.md explains them.
-	Path string `json:"path"`
-	// Hard is true if the reset did a full etcd restore. Reason says why that was needed.
-	Hard   bool   `json:"hard"`
-	Reason string `json:"reason,omitempty"`
-	// Changes lists what was undone. It is empty if etcd was unreadable.
-	Changes []Change `json:"changes"`
-	// Volumes lists the volumes that were deleted, restored or kept.
-	Volumes []VolumeResult `json:"volumes,omitempty"`
-	// NodesWithoutData lists the nodes that were not running when a snapshot was saved.
-	NodesWithoutData []string `json:"nodesWithoutData,omitempty"`
-	// Pods lists the user's pods that started again, as NAMESPACE/NAME.
-	Pods []string `json:"restartedPods,omitempty"`
-	// LostFiles lists their containers whose files outside volumes did not come back.
-	LostFiles []LostFiles `json:"lostFiles,omitempty"`
-	// NotListening lists those of them that did not open all of their ports again.
-	NotListening []string `json:"notListening,omitempty"`
-	// Restarted lists the pods that started again because of a loaded image, as NAMESPACE/NAME. Finished
-	// lists those that ran the old image to completion, and did not run again.
-	Restarted []string `json:"restarted,omitempty"`
-	Finished  []string `json:"finished,omitempty"`
-	Seconds   float64  `json:"seconds"`
-}
-
-// VolumeResult says what a reset did with a volume's directory on a node.
-type VolumeResult struct {
-	// Action is "left-new" if the pod keeps what its init containers wrote, "stale" if saved files have replaced
-	// such files, and "lost" if the saved data did not come back.
-	Action VolumeAction `json:"action"`
-	Node   string       `json:"node"`
-	Path   string       `json:"path"`
-	// Pod is set for an emptyDir volume.
-	Pod string `json:"pod,omitempty"`
-}
-
-// VolumeAction is what a reset did with a volume.
-type VolumeAction string
-
-// A volume is kept if the saved state neither has it nor proves that it is new. It is restored empty
-// if it is missing and its data was not saved. An emptyDir volume is emptied if its pod runs another
-// build. It is left new if only init containers had written it and the pod needs their new files, stale if it
-// was restored over a file with the pod's new address, and lost if a container started before the restore.
-const (
-	VolumeDeleted       VolumeAction = "deleted"
-	VolumeRestored      VolumeAction = "restored"
-	VolumeRestoredEmpty VolumeAction = "restored-empty"
-	VolumeKept          VolumeAction = "kept"
-	VolumeEmptied       VolumeAction = "emptied"
-	VolumeLeftNew       VolumeAction = "left-new"
-	VolumeStale         VolumeAction = "stale"
-	VolumeLost          VolumeAction = "lost"
-)
-
 // reset holds the state of one reset.
 type reset struct {
 	target *target
@@ -118,23 +59,27 @@ type reset struct {
 	// work is the part of goal that comes from from.work.
 	work work
 	goal goal
-	// found holds the objects before the reset, and seen is the last observation of the cluster.
-	found   state
-	seen    *observation
-	plan    plan
-	stopped stopped
-	seeding seeding
+	// found holds the objects before the reset. planned is the observation that the plan follows from, and seen the
+	// last one.
+	found         state
+	planned, seen *observation
+	plan          plan
+	stopped       stopped
+	seeding       seeding
 	// loadedTags are the tags of the images that the reset has loaded.
 	loadedTags []string
-	result     Result
+	// lostEmptyDirs are the directories of the unsaved volumes whose files did not come back.
+	lostEmptyDirs []string
+	result        Result
 
-	hasFaults, hadUnfinishedChange bool
+	hasFaults bool
 }
 
 var resetSteps = []steps.Step[*reset]{
 	{Name: "repair", Title: "Repairing nodes", When: (*reset).hasBrokenNodes, Run: steps.Quiet((*reset).repairNodes)},
 	{Name: "images", Title: "Restoring images", When: (*reset).hasOtherImages, Run: (*reset).restoreImages},
 	{Name: "load", Title: "Loading images", When: func(r *reset) bool { return len(r.images) > 0 }, Run: (*reset).loadImages},
+	{Name: "files", Title: "Comparing the pods' files", When: (*reset).comparesKeptPods, Run: steps.Quiet((*reset).findChangedPods)},
 	{Name: "stop", Title: "Removing new pods and objects", Run: (*reset).stopWriters},
 	{Name: "restore", When: func(r *reset) bool { return !r.isHard() }, Run: steps.Quiet((*reset).restoreObjects)},
 	{Name: "stage etcd", Title: "Restoring etcd", When: (*reset).isHard, Run: steps.Quiet((*reset).stageEtcd)},
@@ -155,7 +100,8 @@ func (r *reset) restarts() bool { return r.plan.path > livePath }
 
 // Run returns a cluster to a checkpoint. It first clears faults and starts the nodes that are not
 // running. It succeeds only if the cluster then equals the checkpoint and its pods are Ready. A reset
-// that is interrupted or killed is completed by the next one.
+// that is interrupted or killed is completed by the next one. If only files did not come back, it returns both a
+// result and an error.
 func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 	if err := CheckName(opt.Name); err != nil {
 		return nil, err
@@ -181,24 +127,26 @@ func run(ctx context.Context, env *cluster.Env, opt Options, loadSource loader) 
 	if err := r.inspectOrRecover(ctx, loadSource); err != nil {
 		return nil, err
 	}
+	r.planned = r.seen
 	// Locking takes longer than comparing, so a reset that has nothing to change takes no lock.
 	switch {
 	case r.hasWork():
 		err = r.apply(ctx)
-	case opt.pooled:
-		err = r.compareFiles(ctx)
-	default:
+	case !opt.pooled:
 		err = r.target.onNodes(ctx, func(apiservers.Member) agentapi.Request { return agentapi.Request{agentapi.StepClearHistory} })
 	}
 	if err != nil {
 		return nil, err
 	}
-	if r.hadUnfinishedChange { // the reset may have removed what kept a node from recovering
-		if err := change.Recover(ctx, env, changespec.Reset, r.target.name); err != nil {
-			return nil, err
-		}
-	}
+
+	r.completeResult()
+	r.result.Seconds = time.Since(began).Seconds()
+	return &r.result, r.result.err(r.from.title)
+}
+
+func (r *reset) completeResult() {
 	r.result.Pods = xslices.Map(r.restartedUserPods(), nameOf)
+	r.result.KeptPods = r.goal.keptPods(r.planned, r.plan)
 	if r.result.Changes == nil {
 		r.result.Changes = []Change{}
 	}
@@ -206,15 +154,7 @@ func run(ctx context.Context, env *cluster.Env, opt Options, loadSource loader) 
 	if r.isHard() {
 		r.result.Reason = r.plan.reason
 	}
-	r.result.Volumes = xslices.Distinct(append(r.result.Volumes, r.emptyDirResults()...))
-	for _, lost := range r.result.LostFiles {
-		env.Reporter.Note("warning: %s", lost)
-	}
-	for _, pod := range r.result.NotListening {
-		env.Reporter.Note("warning: pod %s does not listen on all of its ports again", pod)
-	}
-	r.result.Seconds = time.Since(began).Seconds()
-	return &r.result, nil
+	r.result.Volumes = xslices.Distinct(slices.Concat(r.result.Volumes, r.goal.volumesWithoutData(r.planned), r.emptyDirResults()))
 }
 
 func (r *reset) restartedUserPods() []*corev1.Pod {
@@ -239,59 +179,11 @@ func newReset(ctx context.Context, env *cluster.Env, opt Options) (*reset, error
 		return nil, held
 	}
 	r := &reset{target: t, opt: opt, images: images, seeding: seeding{}, result: Result{Cluster: t.name}}
-	r.plan = plan{allPods: opt.RestartPods, allVolumes: opt.Volumes, isUnused: opt.Pool.Unused, isPooled: opt.pooled}
+	r.plan = plan{policy: opt.Restart, allVolumes: !opt.KeepVolumes, isUnused: opt.Pool.Unused, isPooled: opt.pooled}
 	if opt.Hard {
 		r.plan.raise(hardPath, "requested")
 	}
 	return r, nil
-}
-
-// inspectOrRecover looks for an unfinished change while it inspects the cluster, because there is rarely one.
-func (r *reset) inspectOrRecover(ctx context.Context, loadSource loader) error {
-	errUnfinished := errors.New("a change is unfinished")
-	group, untilFound := errgroup.WithContext(ctx)
-	env, name := r.target.Env, r.target.name
-	group.Go(func() error {
-		hasRecord, err := change.HasRecord(ctx, env, name)
-		if err == nil && hasRecord {
-			return errUnfinished
-		}
-		return err
-	})
-	var inspectErr error
-	group.Go(func() error {
-		inspectErr = r.inspect(untilFound, loadSource)
-		return nil
-	})
-
-	err := group.Wait()
-	if !errors.Is(err, errUnfinished) {
-		return cmp.Or(err, inspectErr)
-	}
-	if err := r.recoverChange(ctx); err != nil {
-		return err
-	}
-	return r.inspect(ctx, loadSource)
-}
-
-// recoverChange finishes or undoes an unfinished swap or upgrade. A pool replaces such a cluster.
-func (r *reset) recoverChange(ctx context.Context) error {
-	t := r.target
-	if r.opt.pooled {
-		return errors.New("a command that changed the cluster did not finish")
-	}
-
-	if _, err := fault.Clear(ctx, t.Env, t.name); err != nil {
-		return err
-	}
-	if err := change.Recover(ctx, t.Env, changespec.Reset, t.name); err != nil {
-		return err
-	}
-
-	r.hadUnfinishedChange = true
-	var err error
-	r.target, err = find(ctx, t.Env, t.name)
-	return err
 }
 
 // inspect loads the checkpoint or snapshot and looks at the cluster. It does so in parallel, because
@@ -363,11 +255,11 @@ func (r *reset) checkSource() error {
 
 // hasWork reports whether the reset has anything to change, wait for or report.
 func (r *reset) hasWork() bool {
-	if r.hasFaults || r.opt.Hard || len(r.images) > 0 || r.hasOtherImages() {
+	if r.hasFaults || r.opt.Hard || len(r.images) > 0 || r.hasOtherImages() || r.comparesKeptPods() {
 		return true
 	}
 	p := r.goal.extend(r.plan, r.seen)
-	hasWarnings := len(r.goal.keptVolumes(r.seen)) > 0 || len(r.goal.emptyDirActions(r.seen, p)) > 0
+	hasWarnings := len(r.goal.keptVolumes(r.seen)) > 0 || len(r.goal.emptyDirActions(r.seen, p, nil)) > 0
 	return !r.goal.isIdle(p, r.seen) || !r.isVerified() || hasWarnings
 }
 
@@ -402,7 +294,7 @@ func (r *reset) apply(ctx context.Context) error {
 		return errors.Join(err, r.abandonSeeds(ctx))
 	}
 	return r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
-		if r.goal.id == "" || r.replacesCheckpoint() {
+		if r.replacesCheckpoint() {
 			return agentapi.Request{agentapi.StepClearHistory}
 		}
 		record := r.goal.record(n.Name, r.seen)
@@ -422,6 +314,7 @@ func (r *reset) undo(ctx context.Context) error {
 		return errors.Join(err, r.startComponents(ctx, networkAgent, controllerManager, scheduler))
 	case !r.isHard():
 		r.plan.raise(hardPath, "the "+r.plan.path.String()+" path was not enough: "+unfinished.reason)
+		r.target.Reporter.Note("trying the hard path, because %s", r.plan.reason)
 		r.plan.distrusted = slices.Collect(maps.Keys(r.seen.nodes))
 		return r.undo(ctx)
 	}
@@ -437,8 +330,8 @@ func logsHint(cluster string) failure.Option {
 // view returns what a reset must see to plan.
 func (o Options) view() view {
 	// A new cluster would pull the last push. Only a lease knows which images it would load instead.
-	inspect := agentapi.Inspect{Probes: true, Refresh: o.pooled && !o.Pool.Deferred, Loaded: o.Pool.preparedNames()}
-	return view{Inspect: inspect, measureVolumes: o.Volumes}
+	inspect := agentapi.Inspect{Probes: true, Layers: true, Refresh: o.pooled && !o.Pool.Deferred, Loaded: o.Pool.preparedNames()}
+	return view{Inspect: inspect, measureVolumes: !o.KeepVolumes}
 }
 
 // look updates r.seen.

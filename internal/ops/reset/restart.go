@@ -78,11 +78,9 @@ func (r *reset) restoreVolumes(ctx context.Context, p plan) error {
 				return err
 			}
 		}
-		if r.goal.id != "" {
-			record := agentapi.Record{ID: r.goal.id, Pristine: dirs}
-			if err := r.target.onNode(ctx, n, agentapi.StepRecord.With(record)); err != nil {
-				return err
-			}
+		record := agentapi.Record{ID: r.goal.id, Pristine: dirs}
+		if err := r.target.onNode(ctx, n, agentapi.StepRecord.With(record)); err != nil {
+			return err
 		}
 		return r.target.onNode(ctx, r.target.nodes[0], agentapi.StepDropTodo.With(xslices.Map(dirs, volumeOf)))
 	})

@@ -190,7 +190,10 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 		return nil, err
 	}
 	running := newBaseline(seen.live)
-	emptyDirs := running.emptyDirsWithData(seen)
+	emptyDirs, err := t.usedEmptyDirs(ctx, running, seen)
+	if err != nil {
+		return nil, err
+	}
 	var db *etcddb.DB
 	copied, err := localvolume.Capture{
 		Nodes:       apiservers.MachinesIn(t.nodes),
@@ -206,9 +209,9 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 		},
 		Finish: func(ctx context.Context, copied []localvolume.Volume) error {
 			return t.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
-				record := goal{saved: running, id: info.ID}.record(n.Name, seen)
-				record.IsNew, record.Pods = true, uidsOn(n.Name, running.userPods())
-				record.Pristine = slices.Concat(t.record(n, copied).Volumes, running.emptyDirsOn(n.Name))
+				tooLarge := xslices.Filter(emptyDirs[n.Name], func(e EmptyDir) bool { return e.TooLarge })
+				record := goal{saved: running, id: info.ID}.firstRecord(n.Name, seen, t.record(n, copied).Volumes, tooLarge)
+				record.SavesPulls = true
 				return agentapi.Request{agentapi.StepRecord.With(*record)}
 			})
 		},

@@ -29,7 +29,7 @@ type seedState struct {
 	agentapi.Seed
 	node              string
 	isFilled, isWoken bool
-	filled            agentapi.Filled
+	outcomes          map[string]agentapi.Outcome
 }
 
 // begin returns the seeds of those pods that run on a node, and forgets their earlier starts.
@@ -82,8 +82,8 @@ func (r *reset) fillSeeds(ctx context.Context) error {
 	for _, reply := range replies {
 		for _, filled := range reply.Filled {
 			seed := r.seeding[filled.Pod]
-			seed.isFilled = !filled.IsUndecided
-			seed.filled = filled
+			seed.isFilled = true
+			seed.outcomes = filled.Outcomes
 		}
 	}
 	return err
@@ -112,25 +112,7 @@ func (r *reset) lookAndSeed(ctx context.Context, v view) error {
 		return err
 	}
 	r.seen = seen
-	r.seeding.findPublications(r.goal.saved, seen.live)
 	return r.target.write(ctx, r.seeding.wakes(seen))
-}
-
-// findPublications finds out whether the init containers of the undecided pods have changed an object, as one
-// does that publishes the CA of a webhook. The saved files would not match that object.
-func (s seeding) findPublications(saved *baseline, live state) {
-	for _, seed := range s {
-		if !seed.filled.IsUndecided || live == nil {
-			continue
-		}
-		changes := xslices.Filter(saved.reported(live), func(d difference) bool { return !d.changesOnly(isStatus) })
-		pod := as[corev1.Pod](saved.state[pods+seed.Namespace+"/"+seed.Name])
-
-		seed.Publication = agentapi.NotPublished
-		if saved.mayWrite(pod, changes) {
-			seed.Publication = agentapi.Published
-		}
-	}
 }
 
 // wakes returns the edits for the filled pods of which a held container does not exist yet.
@@ -168,22 +150,33 @@ func heldEvents(live state) []edit {
 	return edits
 }
 
-var volumeActions = map[agentapi.Outcome]VolumeAction{
-	agentapi.Restored:    VolumeRestored,
-	agentapi.Stale:       VolumeStale,
-	agentapi.Regenerated: VolumeLeftNew,
-	agentapi.TooLate:     VolumeLost,
-}
-
 // emptyDirResults returns what the reset has done with the emptyDir volumes.
 func (r *reset) emptyDirResults() []VolumeResult {
-	results := r.goal.emptyDirActions(r.seen, r.plan)
+	results := r.goal.emptyDirActions(r.seen, r.plan, r.lostEmptyDirs)
 	for _, seed := range r.seeding {
 		for i, result := range results {
-			if outcome, isSeeded := seed.filled.Outcomes[result.Path]; isSeeded {
-				results[i].Action = volumeActions[outcome]
+			if outcome, isSeeded := seed.outcomes[result.Path]; isSeeded {
+				results[i].Action = r.actionOf(outcome, seed.Pod)
 			}
 		}
 	}
 	return results
+}
+
+// actionOf counts a volume as stale if it lacks new files of a pod whose changes to objects the reset keeps. The
+// saved files may not match those objects, as with a webhook's CA.
+func (r *reset) actionOf(outcome agentapi.Outcome, pod types.UID) VolumeAction {
+	switch outcome {
+	case agentapi.TooLate:
+		return VolumeLost
+	case agentapi.Stale:
+		return VolumeStale
+	case agentapi.Replaced:
+		saved := r.goal.saved
+		kept := xslices.Filter(saved.reported(r.seen.live), func(d difference) bool { return !d.changesOnly(isStatus) })
+		if saved.mayWrite(saved.userPod(pod), kept) {
+			return VolumeStale
+		}
+	}
+	return VolumeRestored
 }

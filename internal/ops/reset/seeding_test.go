@@ -54,32 +54,3 @@ func TestARestartedPodIsHeldUntilItHasItsData(t *testing.T) {
 		t.Errorf("got the steps %q, want %q", steps, want)
 	}
 }
-
-func TestAPublicationIsAChangeThatThePodMayHaveMade(t *testing.T) {
-	const config = configMaps + "ns/ca"
-	const leasesOnly = "{apiGroups: [coordination.k8s.io], resources: [leases], verbs: ['*']}"
-	changed := objects{config: "{apiVersion: v1, kind: ConfigMap, metadata: {name: ca, namespace: ns}, data: {ca: new}}"}
-	for _, tt := range []struct {
-		name, rule string
-		changes    objects
-		want       agentapi.Publication
-	}{
-		{name: "a new CA", rule: everything, changes: changed, want: agentapi.Published},
-		{name: "no change", rule: everything, want: agentapi.NotPublished},
-		{name: "a change by another pod", rule: leasesOnly, changes: changed, want: agentapi.NotPublished},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			w := newWorld(t, operator("hook", tt.rule), tt.changes)
-			seed := &seedState{
-				Seed:   agentapi.Seed{Namespace: "ns", Name: "hook", Publication: agentapi.MayPublish},
-				filled: agentapi.Filled{IsUndecided: true},
-			}
-
-			seeding{"hook": seed}.findPublications(w.goal.saved, w.seen.live)
-
-			if seed.Publication != tt.want {
-				t.Errorf("got %q, want %q", seed.Publication, tt.want)
-			}
-		})
-	}
-}

@@ -3,14 +3,18 @@ package reset
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"io"
+	"log/slog"
 
-	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/store/etcddb"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
@@ -18,15 +22,56 @@ import (
 
 // Restore is like Run, but returns the cluster to a snapshot that was saved from it.
 func Restore(ctx context.Context, env *cluster.Env, from *snapshotfmt.Snapshot, opt Options) (*Result, error) {
-	if opt.Volumes && !from.Content.VolumeData {
-		return nil, failure.New(fmt.Sprintf("snapshot %q was saved without volume data", from.Content.Name), failure.Exit(failure.CodeUsage), failure.Hint("omit --volumes"))
-	}
 	result, err := run(ctx, env, opt, func(t *target, ctx context.Context) (*source, error) { return t.loadSnapshot(ctx, from) })
+	if result != nil {
+		result.NodesWithoutData = from.Content.NodesWithoutData()
+	}
+	return result, err
+}
+
+// SnapshotProver returns the function that lets the nodes record a snapshot of their cluster, while the pods of the
+// copied volumes are frozen. With that record, Restore copies only changed volumes, and can restart pods safely.
+// It works without one, so a broken node does not fail the snapshot.
+func SnapshotProver(ctx context.Context, env *cluster.Env, content snapshotfmt.Content) func(context.Context, []localvolume.Volume) error {
+	prove, err := prepareProof(ctx, env, content)
+	return func(ctx context.Context, copied []localvolume.Volume) error {
+		if err == nil {
+			err = prove(ctx, copied)
+		}
+		if err != nil {
+			slog.Debug("cannot record the snapshot in the nodes", "error", err)
+		}
+		return context.Cause(ctx)
+	}
+}
+
+func prepareProof(ctx context.Context, env *cluster.Env, content snapshotfmt.Content) (func(context.Context, []localvolume.Volume) error, error) {
+	t, err := find(ctx, env, content.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	result.NodesWithoutData = from.Content.NodesWithoutData()
-	return result, nil
+	t.nodes = xslices.Filter(t.nodes, isRunning)
+	seen, err := t.look(ctx, view{measureVolumes: true})
+	if err != nil {
+		return nil, err
+	}
+
+	g := goal{saved: newBaseline(seen.live), id: proofIDOf(content)}
+	unsaved, err := t.usedEmptyDirs(ctx, g.saved, seen)
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, copied []localvolume.Volume) error {
+		return t.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
+			record := g.firstRecord(n.Name, seen, t.record(n, copied).Volumes, unsaved[n.Name])
+			return agentapi.Request{agentapi.StepRecord.With(*record)}
+		})
+	}, nil
+}
+
+func proofIDOf(content snapshotfmt.Content) string {
+	sum := sha256.Sum256(fmt.Append(nil, content.Name, " ", content.Created.Unix()))
+	return agentapi.SnapshotProofPrefix + hex.EncodeToString(sum[:8])
 }
 
 func (t *target) loadSnapshot(ctx context.Context, from *snapshotfmt.Snapshot) (*source, error) {
@@ -38,7 +83,7 @@ func (t *target) loadSnapshot(ctx context.Context, from *snapshotfmt.Snapshot) (
 		return nil, cluster.PreconditionError(fmt.Errorf("snapshot %q was not saved from this cluster", from.Content.Name),
 			"create a cluster from it with kluster create --from; kluster reset then returns that cluster to the snapshot's state")
 	}
-	s := &source{title: fmt.Sprintf("snapshot %q", from.Content.Name)}
+	s := &source{title: fmt.Sprintf("snapshot %q", from.Content.Name), proofID: proofIDOf(from.Content)}
 	if s.Info, err = infoOf(from); err != nil {
 		return nil, err
 	}

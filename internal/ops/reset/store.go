@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/store/etcddb"
@@ -155,6 +156,7 @@ func (t *target) loadWith(ctx context.Context, function, name string) (*source, 
 	}
 	s.work = decodeWork(workLine, s.ID)
 	s.volumes = s.savedVolumes()
+	s.proofID = s.ID
 	s.restoreVolume = func(ctx context.Context, v localvolume.Volume) error {
 		return v.RestoreInNode(ctx, t.Env, archiveOf(s.ID, v))
 	}
@@ -245,7 +247,7 @@ func (t *target) collectGarbage(ctx context.Context) error {
 	}
 	ids := strings.Join(xslices.Map(all, func(i Info) string { return i.ID }), " ")
 	return xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n apiservers.Member) error {
-		_, err := t.store(ctx, n, nil, "keep_copies", ids)
+		_, err := t.store(ctx, n, nil, "keep_copies", ids, agentapi.SnapshotProofPrefix)
 		return err
 	})
 }

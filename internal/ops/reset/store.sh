@@ -34,9 +34,12 @@ put() {
 	mv "$store/partial" "$store/$1"
 }
 
-# keep_copies "ID..." removes the volumes and configuration files of all other checkpoints.
+# keep_copies "ID..." PREFIX removes the volumes and configuration files of all other checkpoints,
+# unless their ID has the prefix.
 keep_copies() {
-	for dir in "$store"/{volumes,config}/*; do [[ " $1 " = *" ${dir##*/} "* ]] || rm -rf "$dir"; done
+	for dir in "$store"/{volumes,config}/*; do
+		[[ " $1 " = *" ${dir##*/} "* || ${dir##*/} = "$2"* ]] || rm -rf "$dir"
+	done
 }
 
 "$@"

@@ -94,6 +94,7 @@ func (r *reset) awaitControlPlane(ctx context.Context, step status.Step) error {
 
 // extendPlan makes the plan cover r.seen.
 func (r *reset) extendPlan() {
+	r.planned = r.seen
 	r.plan = r.goal.extend(r.plan, r.seen)
 	if len(r.work) > 0 && slices.ContainsFunc(r.goal.saved.restarted(r.plan), r.goal.saved.isWorker) {
 		// Adding their next work to the last one would let the cluster drift away from the checkpoint.
@@ -112,7 +113,7 @@ func (r *reset) dropWork() {
 // stopProcesses suspends the controllers and pods of the plan, and reports whether any still ran.
 func (r *reset) stopProcesses(ctx context.Context) (bool, error) {
 	if r.opt.pooled {
-		if err := checkRestored(r.goal.emptyDirActions(r.seen, r.plan)); err != nil {
+		if err := checkRestored(r.goal.emptyDirActions(r.seen, r.plan, nil)); err != nil {
 			return false, err
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -203,6 +204,7 @@ func (r *reset) awaitEqual(ctx context.Context, step status.Step) error {
 			return r.target.write(ctx, heldEvents(r.seen.live))
 		}
 		step.Detail(why)
+		slog.Debug("reset waits", "for", why)
 		if why == awaitsQuiet && awaitLoad {
 			if err := r.opt.Pool.AwaitLoad(ctx, step); err != nil {
 				return err

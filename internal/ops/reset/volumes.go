@@ -146,6 +146,43 @@ func (g goal) volumeChanges(seen *observation) []Change {
 	return changes
 }
 
+// dataChanges returns the volumes whose files have changed since their pods started. In an emptyDir volume, logs
+// do not count.
+func (g goal) dataChanges(seen *observation) []Change {
+	if !seen.hasFingerprints {
+		return nil
+	}
+	var changes []Change
+	for node, n := range seen.nodes {
+		proof, emptyDirs := n.Proofs[g.id], g.saved.emptyDirsOn(node)
+		for _, v := range n.listed {
+			recorded := proof.WithoutLogs[v.Dir]
+			isChangedEmptyDir := slices.Contains(emptyDirs, v.Dir) && recorded != "" && recorded != v.WithoutLogs
+			isChangedClaim := g.hasData && slices.Contains(g.dirs[node], v.Dir) && differs(v.Fingerprint, proof.Started[v.Dir])
+			if isChangedEmptyDir || isChangedClaim {
+				changes = append(changes, Change{Type: Changed, Kind: volumeKind, Name: node + ":" + v.Dir})
+			}
+		}
+	}
+	return changes
+}
+
+// volumesWithoutData returns the existing volumes that a snapshot has only as empty directories.
+func (g goal) volumesWithoutData(seen *observation) []VolumeResult {
+	if g.hasData {
+		return nil
+	}
+	var kept []VolumeResult
+	for _, node := range slices.Sorted(maps.Keys(seen.nodes)) {
+		for _, dir := range seen.nodes[node].volumes {
+			if slices.Contains(g.dirs[node], dir) {
+				kept = append(kept, VolumeResult{Action: VolumeKept, Node: node, Path: dir})
+			}
+		}
+	}
+	return kept
+}
+
 // keptVolumes returns the volumes that the saved state lacks, but does not prove to be new.
 func (g goal) keptVolumes(seen *observation) []VolumeResult {
 	var kept []VolumeResult

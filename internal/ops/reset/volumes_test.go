@@ -114,3 +114,42 @@ func TestDeletedVolumeIsReplacedAndItsPodsRestart(t *testing.T) {
 		}
 	}
 }
+
+func TestDiffListsChangedData(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		change func(*nodeState)
+		want   string
+	}{
+		{name: "nothing", change: func(*nodeState) {}, want: "[]"},
+		{name: "a claim", change: func(n *nodeState) { n.listed[0].Fingerprint = "2" }, want: "[changed Volume a:" + dataDir + "]"},
+		{name: "an emptyDir", change: func(n *nodeState) { n.listed[1].WithoutLogs = "2" }, want: "[changed Volume a:" + scratchDir + "]"},
+		{name: "a log in an emptyDir", change: func(n *nodeState) { n.listed[1].Fingerprint = "2" }, want: "[]"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w, n := application(t)
+			tt.change(n)
+			w.seen.nodes["a"] = *n
+			w.seen.hasFingerprints = true
+
+			if got := fmt.Sprint(w.goal.changes(w.seen)); got != tt.want {
+				t.Errorf("got %s, want %s", got, tt.want)
+			}
+		})
+	}
+}
+
+func TestASnapshotWithoutDataKeepsAndNamesItsVolumes(t *testing.T) {
+	w, n := application(t)
+	n.listed[0].Fingerprint = "2"
+	w.seen.nodes["a"] = *n
+	w.goal.hasData = false
+
+	if restores := w.extend().restores; len(restores) > 0 {
+		t.Errorf("restores %v, want nothing", restores)
+	}
+	want := []VolumeResult{{Action: VolumeKept, Node: "a", Path: dataDir}}
+	if got := w.goal.volumesWithoutData(w.seen); !slices.Equal(got, want) {
+		t.Errorf("names %v, want %v", got, want)
+	}
+}

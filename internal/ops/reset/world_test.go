@@ -28,6 +28,7 @@ func newWorld(t *testing.T, saved, changes objects, savedDirs ...string) *world 
 	return &world{
 		goal: goal{newBaseline(saved.state(t)), info.savedVolumes(), "ID"},
 		seen: &observation{at: time.Unix(0, 0), live: saved.with(changes).state(t), nodes: map[string]nodeState{"a": {volumes: slices.Clone(savedDirs)}}},
+		plan: plan{policy: RestartNone},
 	}
 }
 

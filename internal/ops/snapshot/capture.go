@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
@@ -17,22 +16,23 @@ import (
 )
 
 // capture copies etcd and the volumes while the pods that write to the volumes are frozen.
-func (s *saver) capture(ctx context.Context, step status.Step) (err error) {
+func (s *saver) capture(ctx context.Context) (err error) {
 	member, err := s.findEtcdMember(ctx)
 	if err != nil {
 		return err
 	}
 	s.content.Created = time.Now().UTC().Truncate(time.Second)
-	s.volumes, err = localvolume.Capture{
+	capture := localvolume.Capture{
 		Nodes:       apiservers.MachinesIn(s.running),
-		Freeze:      s.opt.Volumes,
+		Freeze:      s.content.VolumeData,
 		IsHostMount: s.isHostMount,
 		CopyEtcd:    func(ctx context.Context) error { return s.copyEtcd(ctx, member) },
 		CopyVolume:  s.copyVolume,
-	}.Run(ctx, s.Env)
-	if len(s.volumes) > 0 && !s.opt.Volumes {
-		step.Note("%s will be empty after a restore; use --volumes to include the data", status.Count(len(s.volumes), "volume"))
 	}
+	if s.opt.Prover != nil && !s.opt.Broken { // a node that hangs would delay the copy
+		capture.Finish = s.opt.Prover(ctx, s.Env, s.content)
+	}
+	s.volumes, err = capture.Run(ctx, s.Env)
 	return err
 }
 

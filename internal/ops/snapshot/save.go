@@ -28,12 +28,14 @@ type SaveOptions struct {
 	// To is the destination: a file or REGISTRY/REPOSITORY:TAG. If it is empty, the snapshot is stored
 	// in the container engine.
 	To string
-	// Volumes specifies whether to save the data of local volumes.
-	Volumes bool
+	// SkipVolumes saves the local volumes as empty directories.
+	SkipVolumes bool
 	// Recipients are the keys with which the file is encrypted.
 	Recipients []snapshotfmt.Recipient
 	// Broken allows a partial snapshot if nodes are down or etcd has no quorum.
 	Broken bool
+	// Prover, if set, is reset.SnapshotProver, which makes a restore of the same cluster faster and safer.
+	Prover func(context.Context, *cluster.Env, snapshotfmt.Content) func(context.Context, []localvolume.Volume) error
 	// Quiet suppresses progress output.
 	Quiet bool
 }
@@ -65,7 +67,7 @@ var savePlan = []steps.Step[*saver]{
 	{Name: "keys and configuration", Title: "Reading keys and configuration", Run: steps.Quiet((*saver).readSetup)},
 	// This step runs alone, to keep pods frozen as briefly as possible. It runs before images are
 	// saved, to capture the cluster's state as early as possible.
-	{Name: "etcd and volumes", Title: "Copying etcd and volumes", Run: (*saver).capture},
+	{Name: "etcd and volumes", Title: "Copying etcd and volumes", Run: steps.Quiet((*saver).capture)},
 	{Name: "compressing", Title: "Compressing", Run: steps.Quiet((*saver).packCapture)},
 	{Name: "container images", Title: "Saving container images", After: []string{"etcd and volumes"}, Run: (*saver).saveImages},
 	{Name: "writing", Title: "Writing the snapshot", After: []string{"compressing", "container images"}, Run: steps.Quiet((*saver).write)},
@@ -95,7 +97,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 
 func saveLocked(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error) {
 	s := &saver{Env: env, opt: opt, draft: snapshotfmt.NewDraft(env.CacheDir), archives: map[string]*os.File{}}
-	s.content = snapshotfmt.Content{Name: opt.Name, Cluster: opt.Cluster, VolumeData: opt.Volumes}
+	s.content = snapshotfmt.Content{Name: opt.Name, Cluster: opt.Cluster, VolumeData: !opt.SkipVolumes}
 	err := steps.Run(ctx, s, env.Reporter, steps.Back{}, savePlan)
 	if host.DiskFull(err) {
 		err = cluster.PreconditionError(err, "free up space at the snapshot's destination and in %s (KLUSTER_CACHE), which holds a temporary copy", env.CacheDir)

@@ -33,7 +33,7 @@ func (s *saver) copyVolume(ctx context.Context, v localvolume.Volume) error {
 	s.archivesMu.Lock()
 	s.archives[archiveKey(v)] = archive
 	s.archivesMu.Unlock()
-	if s.opt.Volumes {
+	if s.content.VolumeData {
 		return v.Archive(ctx, s.Env, archive)
 	}
 	return v.ArchiveEmpty(ctx, s.Env, archive)

@@ -8,7 +8,7 @@ import (
 
 // Version changes whenever kluster needs a newer agent. kluster copies its own agent into a node that
 // has another version.
-const Version = "9"
+const Version = "10"
 
 // ExitUnsupported is the exit status of an agent that has another version, or none.
 const ExitUnsupported = 2
@@ -22,6 +22,8 @@ type Reply struct {
 	Config  Config            `json:",omitzero"`
 	Images  map[string]string `json:",omitzero"`
 	Volumes []Volume          `json:",omitzero"`
+	// InitOnly answers StepFindInitOnly.
+	InitOnly []string `json:",omitzero"`
 	// Measured answers StepMeasure.
 	Measured       Measured        `json:",omitzero"`
 	Generated      Generated       `json:",omitzero"`

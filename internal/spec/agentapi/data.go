@@ -1,8 +1,6 @@
 package agentapi
 
 import (
-	"time"
-
 	"k8s.io/apimachinery/pkg/types"
 )
 
@@ -19,20 +17,7 @@ type Seed struct {
 	Held  []string
 	// Addresses are the pod's IPs at the checkpoint.
 	Addresses []string
-	// InitStarted and InitEnded are when its init containers had run, up to After.
-	InitStarted, InitEnded time.Time `json:",omitzero"`
-	Publication            Publication
 }
-
-// Publication says whether a pod's init containers have changed API objects since it started again.
-type Publication string
-
-// The values of Publication.
-const (
-	NotPublished Publication = ""
-	MayPublish   Publication = "unknown"
-	Published    Publication = "published"
-)
 
 // HeldMessage is part of the Event with which the kubelet reports a held container.
 const HeldMessage = "create container log directory"
@@ -42,8 +27,6 @@ type Filled struct {
 	Pod types.UID
 	// Outcomes is keyed by directory.
 	Outcomes map[string]Outcome
-	// IsUndecided is true if the pod stays held, because the outcome depends on Seed.Publication.
-	IsUndecided bool
 }
 
 // Outcome is what has become of a saved emptyDir volume.
@@ -52,30 +35,32 @@ type Outcome string
 // The values of Outcome.
 const (
 	Restored Outcome = "restored"
-	// Stale is like Restored, but a saved file has replaced one with the pod's new address.
+	// Replaced is like Restored, but the saved data lacks something that the init containers have just written.
+	Replaced Outcome = "replaced"
+	// Stale is like Replaced, for a file with the pod's new address.
 	Stale Outcome = "stale"
-	// Regenerated means that only init containers had written the volume, and the pod needs their new files.
-	Regenerated Outcome = "regenerated"
 	// TooLate means that a container has started before the data was back.
 	TooLate Outcome = "too late"
 )
 
-// CompareFiles compares the files that containers have outside volumes. It ignores logs, caches and PID
-// files.
+// CompareFiles compares the files that a checkpoint or snapshot lacks: those outside volumes, and those in
+// SavedPod.Unsaved. It ignores logs, caches, PID files, and text files that keep changing while no test runs.
 type CompareFiles struct {
 	ID string
 	// Restarted pods must have their files of the checkpoint again.
 	Restarted []types.UID
-	// Kept pods must also have exactly the files that they had after the last reset, except for those that
-	// they keep changing while no test runs.
+	// Kept pods must also have exactly the files that they had after the last reset.
 	Kept []types.UID
 }
 
-// FileChange lists the files of a container that fail the comparison.
+// FileChange lists the files of a container or an emptyDir volume that fail the comparison.
 type FileChange struct {
-	Pod       types.UID
-	Container string
+	Pod types.UID
+	// Either Container or Dir is set.
+	Container, Dir string
 	// Paths holds the first few of Count files.
 	Paths []string
 	Count int
+	// AreBusy is true if a kept pod was still changing all of them, so that a test need not be the cause.
+	AreBusy bool
 }

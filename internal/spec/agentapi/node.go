@@ -2,7 +2,6 @@ package agentapi
 
 import (
 	"net/http"
-	"path"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -12,7 +11,7 @@ import (
 
 // Inspect selects the optional parts of a Node.
 type Inspect struct {
-	Objects, Probes bool
+	Objects, Probes, Layers bool
 	// UnlessFaulty fails at once if a fault is active, because that could delay the rest.
 	UnlessFaulty bool
 	// PortsOf lists the pods for Node.Ports.
@@ -61,6 +60,8 @@ type Container struct {
 	Running, Exited bool
 	// HasProcess comes from the kernel, which knows of an exit before the runtime does.
 	HasProcess bool
+	// HidesFiles is true if the node cannot list what it has written, as in gVisor. It needs Inspect.Layers.
+	HidesFiles bool `json:",omitzero"`
 }
 
 // ListVolumes lists the emptyDir volumes, and the directories in Roots.
@@ -82,14 +83,6 @@ type Volume struct {
 	Files                    int    `json:",omitzero"`
 	Bytes                    int64  `json:",omitzero"`
 	TmpfsSize                int64  `json:",omitzero"`
-}
-
-// PodsDir holds the kubelet's directory for each pod.
-const PodsDir = "/var/lib/kubelet/pods"
-
-// EmptyDir returns the directory of an emptyDir volume.
-func EmptyDir(pod types.UID, name string) string {
-	return path.Join(PodsDir, string(pod), "volumes/kubernetes.io~empty-dir", name)
 }
 
 // ProofVersion is the format version of Proof.
@@ -122,8 +115,10 @@ type Proof struct {
 type SavedPod struct {
 	// Ports are the TCP ports on which it listened.
 	Ports []int `json:"ports,omitzero"`
-	// HasFiles is true if its containers had files outside volumes.
+	// HasFiles is true if it had files that were not saved, and no restart has brought them back yet.
 	HasFiles bool `json:"hasFiles,omitzero"`
+	// Unsaved lists the directories of its emptyDir volumes whose files are among those.
+	Unsaved []string `json:"unsaved,omitzero"`
 }
 
 // Probe is a readiness or liveness probe. It has a command, a URL or a TCP address.
@@ -142,10 +137,23 @@ type Record struct {
 	Images, Builds map[string]string
 	// These list the directories whose fingerprints are taken now.
 	Pristine, Started []string
-	// IsNew saves the pull records, and the ports and the files of Pods.
-	IsNew bool
-	Pods  []types.UID
+	// Pods, if not nil, are the user's pods of a new checkpoint or snapshot. Their ports and files are recorded.
+	Pods       []NewPod
+	SavesPulls bool
 }
+
+// NewPod is a pod of a checkpoint or snapshot that is being saved.
+type NewPod struct {
+	UID types.UID
+	// ReadySince is zero if the pod is not Ready.
+	ReadySince time.Time
+	// Unsaved lists the directories of its emptyDir volumes whose data is not saved.
+	Unsaved []string
+}
+
+// SnapshotProofPrefix starts the ID of a snapshot's proof. A node cannot tell when a snapshot is deleted, so it
+// keeps only the newest of these.
+const SnapshotProofPrefix = "snapshot-"
 
 // Pull is the kubelet's record of the names and credentials with which pods may use a pulled image.
 type Pull struct {

@@ -55,6 +55,8 @@ const (
 	StepUnhold       Kind[[]Seed]       = "Unhold"
 	StepRecord       Kind[Record]       = "Record"
 	StepCompareFiles Kind[CompareFiles] = "CompareFiles"
+	// StepFindInitOnly asks for the directories of the emptyDir volumes that only init containers have written.
+	StepFindInitOnly Kind[[]InitRun] = "FindInitOnly"
 
 	StepTryPulls     Kind[TryPulls]     = "TryPulls"
 	StepRestorePulls Kind[RestorePulls] = "RestorePulls"

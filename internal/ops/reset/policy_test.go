@@ -1,0 +1,63 @@
+package reset
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+)
+
+func TestAResetRestartsThePodsThatLoseNoFiles(t *testing.T) {
+	withFiles := func(_ *world, n *nodeState) { n.Proofs["ID"].Pods["db"] = agentapi.SavedPod{HasFiles: true} }
+	tooLarge := func(saved agentapi.SavedPod) func(*world, *nodeState) {
+		return func(w *world, n *nodeState) {
+			w.goal.emptyDirs[scratchDir] = EmptyDir{TooLarge: true}
+			n.Proofs["ID"].Pods["db"] = saved
+		}
+	}
+	const unsaved = `[{ns/db its emptyDir "scratch" was not saved}]`
+	for _, tt := range []struct {
+		name           string
+		plan           plan
+		change         func(*world, *nodeState)
+		want, wantKept string
+	}{
+		{name: "no files", want: "client db"},
+		{name: "no restarts", plan: plan{policy: RestartNone}},
+		{name: "files outside volumes", change: withFiles, want: "client", wantKept: "[{ns/db it has files outside its volumes}]"},
+		{name: "files, and an explicit restart", plan: plan{policy: RestartAll}, change: withFiles, want: "client db"},
+		{name: "files that a test has changed", plan: plan{changedPods: keysOf("db")}, change: withFiles, want: "client db"},
+		{name: "files, and no test", plan: plan{isUnused: true}, change: withFiles, wantKept: "[{ns/db it has files outside its volumes}]"},
+		{
+			name: "hidden files", change: func(_ *world, n *nodeState) { n.Containers[1].HidesFiles = true },
+			want: "client", wantKept: "[{ns/db kluster cannot list its files}]",
+		},
+		{
+			name: "no record", change: func(_ *world, n *nodeState) { delete(n.Proofs["ID"].Pods, "db") },
+			want: "client", wantKept: "[{ns/db kluster has no record of its files}]",
+		},
+		{name: "a large emptyDir", change: tooLarge(agentapi.SavedPod{HasFiles: true, Unsaved: []string{scratchDir}}), want: "client", wantKept: unsaved},
+		{name: "a large emptyDir of an older checkpoint", change: tooLarge(agentapi.SavedPod{}), want: "client", wantKept: unsaved},
+		{name: "a large emptyDir that has come back", change: tooLarge(agentapi.SavedPod{Unsaved: []string{scratchDir}}), want: "client db"},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w, n := application(t)
+			w.plan = tt.plan
+			if tt.change != nil {
+				tt.change(w, n)
+			}
+			w.seen.nodes["a"] = *n
+
+			if got := w.restarts(); got != tt.want {
+				t.Errorf("restarts %q, want %q", got, tt.want)
+			}
+			var gotKept string
+			for _, kept := range w.goal.keptPods(w.seen, w.plan) {
+				gotKept += fmt.Sprintf("[{%s %s}]", kept.Pod, kept.Reason)
+			}
+			if gotKept != tt.wantKept {
+				t.Errorf("names %s, want %s", gotKept, tt.wantKept)
+			}
+		})
+	}
+}
