@@ -94,7 +94,7 @@ var _ = Describe("a host cluster of two workers", Ordered, func() {
 		Expect(saved.Client.CoreV1().PersistentVolumeClaims("default").Create(ctx, harness.Claim("data"), metav1.CreateOptions{})).NotTo(BeNil())
 		saved.RunPod(ctx, "default", harness.ClaimPod("app", "", "data", harness.Command("pods/idle:1")))
 		saved.MustExec(ctx, "control-plane-1", "sh", "-ec", "cd /var/local-path-provisioner/*_data; echo kept >file")
-		saved.Must(ctx, "snapshot", "save", "base", "--cluster", saved.Name, "--volumes", "--to", dir+"/base.kluster")
+		saved.Must(ctx, "snapshot", "save", "base", "--cluster", saved.Name, "--to", dir+"/base.kluster")
 		saved.Delete(ctx)
 
 		fork := b.nest(ctx, harness.Name("fork"), "--from", dir+"/base.kluster")

@@ -55,7 +55,8 @@ func canRestart(r ordinary.Row) bool    { return r.IsServer() && !hasLooseData(r
 func canScale(r ordinary.Row) bool      { return r.IsScalable() && !hasLooseData(r) }
 
 var randomTests = []randomTest{
-	{name: onlyReads, weight: 4, do: readRows},
+	{name: onlyReads, weight: 2, do: readRows},
+	{name: "fills caches", weight: 2, on: func(r ordinary.Row) bool { return r.Caches }, do: cacheRows},
 	{name: "writes to volumes", weight: 3, on: hasVolumeData, do: writeRows},
 	{name: "deletes pods", weight: 3, on: canRestart, do: deletePods},
 	{name: "crashes containers", weight: 2, on: canRestart, do: crashRows},
@@ -74,6 +75,12 @@ func readRows(ctx context.Context, h holder, _ []ordinary.Row) { h.set.Ask(ctx, 
 func writeRows(ctx context.Context, h holder, rows []ordinary.Row) {
 	for _, row := range rows {
 		row.Write(ctx, h.Cluster)
+	}
+}
+
+func cacheRows(ctx context.Context, h holder, rows []ordinary.Row) {
+	for _, row := range rows {
+		row.Cache(ctx, h.Cluster)
 	}
 }
 
@@ -149,7 +156,7 @@ var _ = Describe("A new cluster is the reference", func() {
 
 func compareWithNewCluster(ctx SpecContext, runtime string) {
 	leases := harness.Repetitions(5, 20)
-	p, set := poolOf(ctx, ordinary.All(), "--runtime", runtime)
+	p, set := poolOf(ctx, ordinary.AllWithPublishing(), "--runtime", runtime)
 	h := holder{set: set, random: harness.Random("tests")}
 	h.Cluster, _ = p.lease(ctx)
 	reference := set.Ask(ctx, h.Cluster)
@@ -194,14 +201,18 @@ func compareWithNewCluster(ctx SpecContext, runtime string) {
 }
 
 var _ = Describe("A pool of ordinary workloads", func() {
-	It("restores volumes between leases, and keeps an untouched database that has none", func(ctx SpecContext) {
-		p, set := poolOf(ctx, ordinary.Named("db-pvc", "db-no-volume", "log-emptydir"))
+	It("restores volumes and clears memory between leases, and keeps an untouched database that has none", func(ctx SpecContext) {
+		p, set := poolOf(ctx, ordinary.Named("db-pvc", "db-no-volume", "log-emptydir", "in-memory"))
 		// The second lease may do the reset itself, and the third one finds it done.
 		for i := range 3 {
 			c, r := p.lease(ctx)
 			Expect(set.Ask(ctx, c)).To(Equal(set.Wanted()), "lease %d: %s", i+1, r.Stderr)
 			Expect(r.Stderr).NotTo(ContainSubstring("replacing cluster"))
+			if i > 0 {
+				Expect(r.Stderr).To(MatchRegexp(`pod workloads/db-no-volume-\S+ keeps running`))
+			}
 			ordinary.Get("db-pvc").Write(ctx, c)
+			ordinary.Get("in-memory").Cache(ctx, c)
 			p.release(ctx)
 			if i == 1 {
 				p.awaitClean(ctx)

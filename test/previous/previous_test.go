@@ -124,7 +124,7 @@ var _ = Describe("What the previous release stored", harness.Change, Ordered, Co
 
 	It("is a checkpoint, to which a reset returns", func(ctx SpecContext) {
 		kubectl(ctx, current, cluster, "delete", "pod", "store")
-		current.Must(ctx, "reset", "saved", "--volumes", "--cluster", cluster)
+		current.Must(ctx, "reset", "saved", "--cluster", cluster)
 		Expect(read(ctx, current, cluster)).To(Equal("in-checkpoint"))
 	}, mayBuild)
 

@@ -69,7 +69,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		r := s.Run(ctx, "diff", "--exit-code", "--cluster", s.Name)
 		Expect(r.Code).To(Equal(3))
 		Expect(r.Lines()).To(Equal([]string{"deleted ConfigMap base/site", "changed Secret base/password (data.value)", "added ConfigMap default/stuck"}))
-		s.reset(ctx, "reset")
+		s.reset(ctx, "reset", keepPods)
 	}, inTime)
 
 	It("removes pods, volumes and faults behind a broken webhook, and keeps all other containers", harness.Gate, func(ctx SpecContext) {
@@ -81,13 +81,13 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.run(ctx, "fault", "latency", "control-plane-1", "--delay", "1ms", "--for", "10m", "--detach")
 		s.apply(ctx, rejectAll)
 		Expect(s.run(ctx, "diff").Lines()).To(ContainElement(MatchRegexp(`^added Volume \S+_default_scratch$`)))
-		Expect(s.reset(ctx, "reset")).To(And(HaveField("Hard", false), HaveField("Volumes", ConsistOf(HaveField("Action", "deleted")))))
+		Expect(s.reset(ctx, "reset", keepPods)).To(And(HaveField("Hard", false), HaveField("Volumes", ConsistOf(HaveField("Action", "deleted")))))
 		Expect(s.containers(ctx)).To(Equal(containers))
 		Expect(s.volumes(ctx)).To(Equal(volumes))
 		Expect(s.run(ctx, "fault", "list", "-o", "name").Stdout).To(BeEmpty())
 		By("reusing the node port")
 		s.apply(ctx, fmt.Sprintf(sleepers, 0))
-		s.reset(ctx, "reset")
+		s.reset(ctx, "reset", keepPods)
 	}, inTime)
 
 	It("brings back a deleted pod, and no controller reacts to that", harness.Gate, func(ctx SpecContext) {
@@ -99,12 +99,12 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.kubectl(ctx, "-n base delete pods -l app=web --force")
 		s.kubectl(ctx, "-n base wait --for=create pods -l app=web")
 		before, writes := others(), s.replicaSetWrites(ctx)
-		Expect(s.reset(ctx, "reset").Path).To(Equal("restart"))
+		Expect(s.reset(ctx, "reset", keepPods).Path).To(Equal("restart"))
 		Expect(others()).To(Equal(before))
 		Expect(s.replicaSetWrites(ctx)).To(Equal(writes))
 		Expect(s.kubectl(ctx, "-n base get pods -l app=web -o jsonpath={..restartCount}")).To(Equal("0"))
 		s.works(ctx)
-		s.reset(ctx, "reset")
+		s.reset(ctx, "reset", keepPods)
 	}, inTime)
 
 	It("brings back a deleted Deployment, which the garbage collector remembers", func(ctx SpecContext) {
@@ -126,10 +126,10 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		want := s.nodeState(ctx)
 		Expect(s.try(ctx, broken)).To(BeTrue())
 		Expect(s.run(ctx, "diff").Lines()).To(ContainElement(MatchRegexp(reported)))
-		Expect(s.reset(ctx, "reset").Path).To(Equal(path))
+		Expect(s.reset(ctx, "reset", keepPods).Path).To(Equal(path))
 		Expect(s.nodeState(ctx)).To(Equal(want))
 		s.works(ctx)
-		s.reset(ctx, "reset")
+		s.reset(ctx, "reset", keepPods)
 	},
 		Entry("whose kubelet is stopped", inTime, harness.Gate, stoppedKubelet, `^changed Unit \S+:kubelet.service \(not running\)$`, "live"),
 		Entry("whose runtime is stopped", inTime, stoppedRuntime, `^changed Unit \S+:containerd.service`, "live"),
@@ -180,23 +180,23 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.reset(ctx, "reset")
 	}, inTime)
 
-	It("resets the data of its own volumes only with --volumes", func(ctx SpecContext) {
+	It("lists and restores a changed volume, except with --volumes=false", func(ctx SpecContext) {
 		s.kubectl(ctx, "-n base exec deploy/store -- mv /data/saved /data/moved")
-		s.reset(ctx, "reset")
+		s.reset(ctx, "reset", "--volumes=false")
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("moved\n"))
-		s.reset(ctx, "reset", "--volumes")
+		Expect(s.run(ctx, "diff").Lines()).To(ConsistOf(MatchRegexp(`^changed Volume \S+_base_store$`)))
+		s.reset(ctx, "reset")
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
+		Expect(s.run(ctx, "diff").Stdout).To(BeEmpty())
 	}, inTime)
 
-	It("restarts nothing for an unchanged volume", harness.Gate, func(ctx SpecContext) {
+	It("clears a container's files, and does not copy its unchanged volume", harness.Gate, func(ctx SpecContext) {
 		containers := s.containers(ctx)
-		Expect(s.reset(ctx, "reset", "--volumes")).To(And(HaveField("Path", "live"), HaveField("Volumes", BeEmpty())))
-		Expect(s.containers(ctx)).To(Equal(containers))
-	}, inTime)
-
-	It("clears the files of containers with --restart-pods", func(ctx SpecContext) {
 		s.kubectl(ctx, "-n base exec deploy/store -- touch /leaked")
-		s.reset(ctx, "reset", "--restart-pods")
+		Expect(s.reset(ctx, "reset", keepPods)).To(And(HaveField("Path", "live"), HaveField("Volumes", BeEmpty())))
+		Expect(s.containers(ctx)).To(Equal(containers))
+
+		Expect(s.reset(ctx, "reset").Volumes).To(BeEmpty())
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /")).NotTo(ContainSubstring("leaked"))
 	}, inTime)
 
@@ -211,7 +211,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.kubectl(ctx, "-n base create configmap extra")
 		s.kubectl(ctx, `-n base patch configmap site -p {"data":{"hello":"changed"}}`)
 		Eventually(ctx, cached).Should(And(HaveKey("extra"), HaveKeyWithValue("site", "changed")))
-		Expect(s.reset(ctx, args...).Hard).To(Equal(slices.Contains(args, "--hard")))
+		Expect(s.reset(ctx, append(args, keepPods)...).Hard).To(Equal(slices.Contains(args, "--hard")))
 		Eventually(ctx, cached).Should(Equal(map[string]string{"site": "hello", "page": "hello", "kube-root-ca.crt": ""}))
 		for pod, id := range s.containers(ctx) {
 			if !strings.HasSuffix(pod, s.firstNode()) {
@@ -225,7 +225,7 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 		s.apply(ctx, repeat(count, "{apiVersion: v1, kind: ConfigMap, metadata: {name: c#, namespace: base}}"))
 		configMaps := s.Client.CoreV1().ConfigMaps("base")
 		version := must(configMaps.List(ctx, metav1.ListOptions{})).ResourceVersion
-		Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
+		Expect(s.reset(ctx, "reset", keepPods).Hard).To(BeFalse())
 		for range count {
 			w := must(configMaps.Watch(ctx, metav1.ListOptions{ResourceVersion: version}))
 			var e watch.Event
@@ -248,14 +248,31 @@ var _ = Describe("A cluster with a checkpoint", Ordered, ContinueOnFailure, func
 
 	It("returns to a snapshot", func(ctx SpecContext) {
 		file := filepath.Join(GinkgoT().TempDir(), "base.kluster")
-		s.run(ctx, "snapshot", "save", "base", "--volumes", "--to", file)
+		s.run(ctx, "snapshot", "save", "base", "--to", file)
+		s.kubectl(ctx, "-n base exec deploy/store -- touch /leaked")
+		Expect(s.reset(ctx, "snapshot", "restore", file).Volumes).To(BeEmpty(), "an unchanged volume costs no copy")
+		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /")).NotTo(ContainSubstring("leaked"))
+
 		s.apply(ctx, stuck)
 		s.kubectl(ctx, "-n base exec deploy/store -- mv /data/saved /data/moved")
-		s.reset(ctx, "snapshot", "restore", file, "--volumes")
+		s.reset(ctx, "snapshot", "restore", file)
 		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
 	}, inTime)
 
+	It("names the volumes that a snapshot has no data of, and empties none", func(ctx SpecContext) {
+		file := filepath.Join(GinkgoT().TempDir(), "base.kluster")
+		s.run(ctx, "snapshot", "save", "base", "--volumes=false", "--to", file)
+
+		Expect(s.run(ctx, "snapshot", "restore", file).Stderr).To(MatchRegexp(`left volume \S+_base_store on`))
+		Expect(s.kubectl(ctx, "-n base exec deploy/store -- ls /data")).To(Equal("saved\n"))
+
+		fork := harness.Name("reset")
+		DeferCleanup(s.Kluster.Delete, fork)
+		Expect(s.Must(ctx, "create", fork, "--from", file).Stderr).To(MatchRegexp(`volume \S+_base_store is empty`))
+	}, inTime)
+
 	It("rejects unknown and existing names without changing anything", func(ctx SpecContext) {
+		s.reset(ctx, "reset")
 		s.apply(ctx, stuck)
 		Expect(s.Run(ctx, "reset", "typo", "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("default, created"))))
 		Expect(s.Run(ctx, "reset", s.Name, "--cluster", s.Name)).To(And(HaveField("Code", 2), HaveField("Stderr", ContainSubstring("to name the cluster"))))

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -55,25 +56,33 @@ func (s *seeded) restart(ctx context.Context) {
 	s.run(ctx, "node", "restart", s.firstNode())
 }
 
+func (s *seeded) swap(ctx context.Context) {
+	to := "cri-o"
+	if strings.HasPrefix(s.Nodes(ctx)[0].Status.NodeInfo.ContainerRuntimeVersion, to) {
+		to = "containerd"
+	}
+	s.run(ctx, "runtime", "swap", "--to", to, "--all")
+}
+
 func (s *seeded) resetToAny(ctx context.Context) {
 	GinkgoHelper()
 	index := len(s.checkpoints) - 1 - s.random.IntN(min(2, len(s.checkpoints)))
 	ordinary.DeletePods(ctx, s.Cluster, ordinary.Draw(s.random, s.set.Rows, 3+s.random.IntN(3)))
 
-	r := s.run(ctx, "reset", fmt.Sprint("c", index), "--volumes")
+	r := s.run(ctx, "reset", fmt.Sprint("c", index))
 
 	GinkgoWriter.Print(r.Stderr)
 	Expect(r.Stderr).NotTo(ContainSubstring("warning"))
 	Expect(s.files(ctx)).To(Equal(s.checkpoints[index]))
-	for _, row := range ordinary.Named("webhook", "init-address") {
+	for _, row := range ordinary.Named("webhook", "init-address", "copied-ca", "unpacked-address") {
 		Expect(row.Ask(ctx, s.Cluster)).To(Equal(s.set.Want(row)))
 	}
 }
 
-var _ = It("keeps what containers wrote through any sequence of checkpoints, resets and restarts", func(ctx SpecContext) {
-	set := ordinary.New(ctx, harness.New(), ordinary.Named("leader", "db-emptydir", "db-fsgroup", "init-address", "webhook"))
+var _ = It("keeps what containers wrote through any sequence of checkpoints, resets, restarts and swaps", func(ctx SpecContext) {
+	set := ordinary.New(ctx, harness.New(), ordinary.Named("leader", "db-emptydir", "db-fsgroup", "init-address", "webhook", "copied-ca", "unpacked-address"))
 	s := &seeded{table: &table{subject: create(ctx, set.Flags()...), set: set}, random: harness.Random("seeds")}
-	between := map[string]func(context.Context){"seed": s.seed, "restart": s.restart, "reset": s.resetToAny}
+	between := map[string]func(context.Context){"seed": s.seed, "restart": s.restart, "reset": s.resetToAny, "swap": s.swap}
 	names := slices.Sorted(maps.Keys(between))
 	s.save(ctx)
 

@@ -41,7 +41,7 @@ var _ = DescribeTable("All paths work", func(ctx SpecContext, args ...string) {
 	s.kubectl(ctx, "-n base exec db-0 -- mv /data/saved /data/moved")
 	s.apply(ctx, fmt.Sprintf(sleepers, 2))
 	s.kubectl(ctx, "rollout status deployment/sleeper --timeout 3m")
-	Expect(s.reset(ctx, "reset", "--volumes").Hard).To(BeFalse())
+	Expect(s.reset(ctx, "reset").Hard).To(BeFalse())
 	s.expectSavedData(ctx)
 	Expect(s.containers(ctx)).To(HaveKeyWithValue("kube-apiserver-"+s.firstNode(), server))
 	s.works(ctx)
@@ -65,7 +65,7 @@ var _ = It("resets a CSI driver together with a pod that uses it", func(ctx Spec
 	s := withDatabase(ctx, "csi-local", "--addon", "csi-local")
 	s.kubectl(ctx, "-n base exec db-0 -- mv /data/saved /data/moved")
 	s.kubectl(ctx, "-n csi-local delete pods --all --wait=false")
-	s.reset(ctx, "reset", "--volumes")
+	s.reset(ctx, "reset")
 	s.expectSavedData(ctx)
 }, mayBuild)
 

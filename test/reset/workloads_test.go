@@ -22,13 +22,18 @@ type disturbance struct {
 	labels  Labels
 	touches func(ordinary.Row) bool
 	// do returns the flags of the reset.
-	do func(ctx context.Context, t *table, touched []ordinary.Row) []string
+	do       func(ctx context.Context, t *table, touched []ordinary.Row) []string
+	wantCode int
 }
+
+const keepPods = "--restart-pods=false"
 
 // restartedAnyway reports whether a reset may restart a row that the test has not touched itself.
 func restartedAnyway(row ordinary.Row, touched []ordinary.Row, flags []string) bool {
-	lostDatabase := slices.Contains(ordinary.Names(touched), row.Needs)
-	return lostDatabase || row.KeepsWriting && slices.Contains(flags, "--volumes")
+	if !slices.Contains(flags, keepPods) {
+		return row.Data != ordinary.InContainer
+	}
+	return row.KeepsWriting || slices.Contains(ordinary.Names(touched), row.Needs)
 }
 
 func isAnyOf(names ...string) func(ordinary.Row) bool {
@@ -42,9 +47,19 @@ func deletePods(ctx context.Context, t *table, touched []ordinary.Row) []string 
 
 var disturbances = []disturbance{
 	{
-		name:    "only reads",
+		name:    "only reads, without restarts",
 		touches: isAnyOf(),
-		do:      func(context.Context, *table, []ordinary.Row) []string { return nil }, // every round asks all rows
+		do:      func(context.Context, *table, []ordinary.Row) []string { return []string{keepPods} }, // every round asks all rows
+	},
+	{
+		name:    "filled caches",
+		touches: func(r ordinary.Row) bool { return r.Caches },
+		do: func(ctx context.Context, t *table, touched []ordinary.Row) []string {
+			for _, row := range touched {
+				row.Cache(ctx, t.Cluster)
+			}
+			return nil
+		},
 	},
 	{
 		name:    "deleted pods without data",
@@ -68,25 +83,26 @@ var disturbances = []disturbance{
 		},
 	},
 	{
-		name:    "writes, with --volumes",
+		name:    "writes to volumes",
 		touches: func(r ordinary.Row) bool { return r.Data > ordinary.InContainer },
 		do: func(ctx context.Context, t *table, touched []ordinary.Row) []string {
 			for _, row := range touched {
 				row.Write(ctx, t.Cluster)
 			}
-			return []string{"--volumes"}
+			return nil
 		},
 	},
 	{
-		name:    "deleted pods with data outside volumes",
-		touches: func(r ordinary.Row) bool { return r.Data == ordinary.InContainer },
-		do:      deletePods,
+		name:     "deleted pods with data outside volumes",
+		touches:  func(r ordinary.Row) bool { return r.Data == ordinary.InContainer },
+		do:       deletePods,
+		wantCode: 3,
 	},
 	{
 		name:    "a new build, with --load",
 		touches: ordinary.Row.IsRebuilt,
 		do: func(_ context.Context, t *table, _ []ordinary.Row) []string {
-			return []string{"--volumes", "--load", t.set.Rebuild("second")}
+			return []string{"--load", t.set.Rebuild("second")}
 		},
 	},
 }
@@ -149,7 +165,7 @@ func (t *table) undergo(ctx context.Context, d disturbance) outcome {
 	o.after = t.containers(ctx)
 	AddReportEntry("kluster reset", o.reset.Took.Round(100*time.Millisecond).String())
 	GinkgoWriter.Print(o.reset.Stderr)
-	if o.reset.Code == 0 {
+	if o.reset.Stdout != "" {
 		var printed struct{ LostFiles []lostFiles }
 		Expect(json.Unmarshal([]byte(o.reset.Stdout), &printed)).To(Succeed(), o.reset.String())
 		o.lost = printed.LostFiles
@@ -157,14 +173,14 @@ func (t *table) undergo(ctx context.Context, d disturbance) outcome {
 	return o
 }
 
-// filesLostBy returns the files that the reset has named for a row, and checks that it warned of them.
+// filesLostBy returns the files that the reset has named for a row, and checks that its error has them.
 func (o outcome) filesLostBy(row ordinary.Row) []string {
 	GinkgoHelper()
 	var files []string
 	for _, pod := range o.pods[row.Name] {
 		for _, lost := range o.lost {
 			if lost.Pod == row.Namespace()+"/"+pod {
-				Expect(o.reset.Stderr).To(ContainSubstring("warning: pod %s lost ", lost.Pod))
+				Expect(o.reset.Stderr).To(ContainSubstring("pod %s lost ", lost.Pod))
 				files = append(files, lost.Files...)
 			}
 		}
@@ -194,7 +210,7 @@ func (o outcome) judge(set *ordinary.Set, row ordinary.Row) {
 }
 
 var _ = Describe("The workload table", Ordered, ContinueOnFailure, func() {
-	rows := ordinary.All()
+	rows := ordinary.AllWithPublishing()
 	t := &table{}
 	BeforeAll(func(ctx SpecContext) {
 		t.set = ordinary.New(ctx, harness.New(), rows)
@@ -211,7 +227,8 @@ var _ = Describe("The workload table", Ordered, ContinueOnFailure, func() {
 				o = t.undergo(ctx, d)
 			}, NodeTimeout(2*harness.CreateTimeout))
 
-			It("the reset succeeds", func() { Expect(o.reset.Code).To(BeZero(), o.reset.String()) })
+			It("the reset's status is true", func() { Expect(o.reset.Code).To(Equal(d.wantCode), o.reset.String()) })
+			It("its first path is enough", func() { Expect(o.reset.Stdout).NotTo(ContainSubstring("path was not enough")) })
 			for _, row := range rows {
 				It(row.Name, func() { o.judge(t.set, row) })
 			}

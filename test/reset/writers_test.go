@@ -23,15 +23,21 @@ const (
     containers: [{name: c, image: "` + writerImage + `", args: [%[2]s], readinessProbe: {tcpSocket: {port: 80}, periodSeconds: 1}}]}}}}`
 )
 
+func (s *subject) allowWriter(ctx context.Context) {
+	GinkgoHelper()
+	s.kubectl(ctx, "-n base create serviceaccount writer")
+	s.apply(ctx, `{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {name: writer, namespace: base},
+  rules: [{apiGroups: ["", example.com], resources: [configmaps, widgets], verbs: [create, patch]}]}`)
+	s.kubectl(ctx, "-n base create rolebinding writer --role writer --serviceaccount base:writer")
+}
+
 var _ = Describe("A cluster whose pods write to the API", Ordered, ContinueOnFailure, func() {
 	var s *subject
 	BeforeAll(func(ctx SpecContext) {
 		s = lease(ctx)
 		s.prepare(ctx)
 		s.run(ctx, "load", must(harness.ProgramImage(ctx, GinkgoT().TempDir(), writerImage, writerSource)))
-		s.kubectl(ctx, "-n base create serviceaccount writer")
-		s.kubectl(ctx, "-n base create role writer --verb create,patch --resource configmaps,widgets")
-		s.kubectl(ctx, "-n base create rolebinding writer --role writer --serviceaccount base:writer")
+		s.allowWriter(ctx)
 		s.checkpoint(ctx)
 	}, inTime)
 
@@ -54,7 +60,7 @@ var _ = Describe("A cluster whose pods write to the API", Ordered, ContinueOnFai
 		s.kubectl(ctx, "-n base wait --for=create configmap/ghost --timeout 3m")
 		s.kubectl(ctx, `-n base patch secret password -p {"stringData":{"value":"changed"}}`)
 		var r result
-		s.run(ctx, "reset", "-o", "json").Decode(&r)
+		s.run(ctx, "reset", keepPods, "-o", "json").Decode(&r)
 		Expect(r.Reason).To(And(HavePrefix("the restart path was not enough"), ContainSubstring("ConfigMap base/ghost")))
 		Expect(s.differences(ctx)).To(BeEmpty())
 	}, inTime)
@@ -64,10 +70,10 @@ var _ = Describe("A cluster whose pods write to the API", Ordered, ContinueOnFai
 		s.kubectl(ctx, "-n base rollout status deployment/hook --timeout 3m")
 		s.checkpoint(ctx)
 		// resetHook returns the CA that the pod uses after a reset.
-		resetHook := func(ctx context.Context, path string) string {
+		resetHook := func(ctx context.Context, path string, flags ...string) string {
 			GinkgoHelper()
 			var r result
-			s.run(ctx, "reset", "-o", "json").Decode(&r)
+			s.run(ctx, append([]string{"reset", "-o", "json"}, flags...)...).Decode(&r)
 			Expect(r.Path).To(Equal(path))
 			Expect(s.run(ctx, "diff").Stdout).To(BeEmpty())
 			Expect(strings.Fields(s.kubectl(ctx, "-n base get configmaps -l app=hook -o name"))).To(HaveLen(2), "the saved start and the last one")
@@ -84,7 +90,8 @@ var _ = Describe("A cluster whose pods write to the API", Ordered, ContinueOnFai
 
 		By("only adding an object")
 		s.kubectl(ctx, "-n base create configmap extra")
-		Expect(resetHook(ctx, "live")).To(Equal(ca))
+		Expect(resetHook(ctx, "live", keepPods)).To(Equal(ca))
+		Expect(resetHook(ctx, "restart")).NotTo(Equal(ca))
 
 		By("changing what the pod wrote")
 		s.kubectl(ctx, `-n base patch configmap site -p {"data":{"ca":"other"}}`)

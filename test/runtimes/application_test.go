@@ -75,7 +75,7 @@ var _ = Describe("An application on one node", Ordered, func() {
 			Expect(r.Stderr).To(ContainSubstring("is the only node"))
 			Expect(m.Must(ctx, "diff", "--cluster", m.Name).Stdout).NotTo(MatchRegexp("File |Node |RuntimeClass "))
 
-			m.Must(ctx, "reset", "seeded", "--volumes", "--cluster", m.Name)
+			m.Must(ctx, "reset", "seeded", "--cluster", m.Name)
 			Expect(m.AskApp(ctx, "/")).To(Equal(seeded))
 			m.reports(ctx, []string{to})
 		}, swapLimit)

@@ -40,7 +40,9 @@ var _ = It("A swap whose rollback fails leaves a cluster that a reset repairs", 
 	Expect(r.Stderr).To(ContainSubstring("kluster reset"))
 	m.expectWarning(ctx, "kluster reset", "start", m.Name)
 	m.expectWarning(ctx, "kluster reset", "export", "logs", "--cluster", m.Name, filepath.Join(GinkgoT().TempDir(), "logs"))
-	m.expectWarning(ctx, "kluster reset", "reset", "--cluster", m.Name)
+	reset := m.Must(ctx, "reset", "--cluster", m.Name)
+	Expect(reset.Stderr).To(MatchRegexp(`(?s)Repairing nodes.*Recovering`))
+	Expect(reset.Stderr).NotTo(ContainSubstring("out of service"), "the first recovery should succeed")
 	m.expectInService(ctx)
 }, createLimit)
 

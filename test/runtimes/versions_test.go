@@ -109,14 +109,14 @@ var _ = Describe("Three nodes with containerd 1.7", Ordered, func() {
 
 	It("reset to a checkpoint from before the swaps", func(ctx SpecContext) {
 		Expect(m.PodExec(ctx, m.ns, "shards-0", "sh", "-c", "echo changed > /data/1999").Code).To(BeZero())
-		m.Must(ctx, "reset", "seeded", "--cluster", m.Name, "--volumes")
+		m.Must(ctx, "reset", "seeded", "--cluster", m.Name)
 		m.servesItsData(ctx)
 		m.Must(ctx, "diff", "seeded", "--cluster", m.Name, "--exit-code")
 	}, swapLimit)
 
 	It("are restored from a snapshot", func(ctx SpecContext) {
 		file := filepath.Join(GinkgoT().TempDir(), "old.kluster")
-		m.Must(ctx, "snapshot", "save", "old", "--to", file, "--volumes", "--cluster", m.Name)
+		m.Must(ctx, "snapshot", "save", "old", "--to", file, "--cluster", m.Name)
 		m.Must(ctx, "delete", m.Name)
 
 		*m.Cluster = *m.Create(ctx, m.Name, "--from", file) // the cleanups must use the new clients too

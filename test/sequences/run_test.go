@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -137,9 +138,16 @@ func (r *runner) call(ctx context.Context, args ...string) harness.Result {
 // failureWarning matches a warning that something is down. The application is healthy, so it excuses nothing.
 const failureWarning = `(?i)warning: .*(not ready|not become ready|are broken|not recovered|may fail|cannot |could not )`
 
+// lostData matches the error of a reset that has restarted a pod whose data was not saved.
+var lostData = regexp.MustCompile(`error: .*(lost files outside its volumes|has lost its data, which was not saved)`)
+
 func (r *runner) must(ctx context.Context, args ...string) {
 	result := r.call(ctx, args...)
-	Expect(result.Code).To(BeZero(), "%s", result)
+	wantCode := 0
+	if lostData.MatchString(result.Stderr) { // checkRows judges whether the step may lose it
+		wantCode = 3
+	}
+	Expect(result.Code).To(Equal(wantCode), "%s", result)
 	Expect(result.Stderr).NotTo(MatchRegexp(failureWarning))
 }
 

@@ -23,7 +23,7 @@ var _ = Describe("An application answers its first request", func() {
 		opt := sequence.Options{Seed: 1, Nodes: 1, Runtime: "containerd", Kubernetes: oldVersion, UpgradeTo: defaultVersion(ctx)}
 		steps, err := sequence.Named(opt, []string{
 			"upgrade", "checkpoint", "load", "registry", "port", "reset-hard", "add-worker", "remove-data", "restart-node",
-			"remove-node", "stop-start", "pause-resume", "certs", "reset-volumes", "snapshot", "restore", "fork",
+			"remove-node", "stop-start", "pause-resume", "certs", "reset", "snapshot", "restore", "fork",
 		})
 		Expect(err).NotTo(HaveOccurred())
 		run(ctx, steps, drawRows(opt.Seed, 3))

@@ -17,7 +17,7 @@ var _ = It("A cluster that is created from a snapshot has its objects and the da
 	c.RunPod(ctx, "default", harness.ClaimPod("store", "", "data", harness.Idle(busybox)))
 	Expect(c.PodExec(ctx, "default", "store", "sh", "-c", "echo saved >/data/file")).To(succeed())
 	file := filepath.Join(GinkgoT().TempDir(), "s.kluster")
-	save(ctx, c, "--volumes", "--to", file)
+	save(ctx, c, "--to", file)
 	Expect(c.PodExec(ctx, "default", "store", "sh", "-c", "echo later >/data/file")).To(succeed(), "the pod should run after the save")
 
 	restored := create(ctx, harness.New(), "--from", file)

@@ -27,7 +27,7 @@ var _ = Describe("a second Docker daemon without a network", Ordered, ContinueOn
 		c := create(ctx, k)
 		app.install(ctx, c)
 		was, file = app.state(ctx, c), room.Path("moved.kluster")
-		save(ctx, c, "--volumes", "--to", file)
+		save(ctx, c, "--to", file)
 		c.Delete(ctx)
 
 		image := must(harness.SpecEngine(ctx).API.ImageSave(ctx, k.Must(ctx, "build", "node-image").Lines()))

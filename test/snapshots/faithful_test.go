@@ -26,7 +26,7 @@ var _ = It("A restore preserves volumes and expires old watches", func(ctx SpecC
 	node := c.Name + "-control-plane-1"
 	c.MustExec(ctx, node, "sh", "-ec", fillVolume)
 	was := c.MustExec(ctx, node, "sh", "-ec", describeVolume)
-	save(ctx, c, "--volumes", "--to", file)
+	save(ctx, c, "--to", file)
 
 	for range 2 { // the second restore must not repeat the revisions of the first
 		Expect(kubectl(ctx, c, "", "create", "configmap", "later")).To(succeed())

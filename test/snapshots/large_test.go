@@ -32,8 +32,8 @@ var _ = Describe("three control planes with a large stack, saved and deleted,", 
 	BeforeAll(func(ctx SpecContext) {
 		app, c = largeStack(ctx), create(ctx, harness.SuiteKluster(), "--nodes", "3")
 		app.install(ctx, c)
-		was, s = app.state(ctx, c), save(ctx, c, "--volumes")
-		save(ctx, c, "--volumes")
+		was, s = app.state(ctx, c), save(ctx, c)
+		save(ctx, c)
 		c.Delete(ctx)
 	}, inTime)
 
@@ -71,7 +71,7 @@ var _ = It("concurrent forks share their images, including one referenced by dig
 	app.install(ctx, c)
 	c.MustExec(ctx, c.Name+"-control-plane-1", "ctr", "-n", "k8s.io", "images", "tag", appImage, pinned)
 	c.RunPod(ctx, "kube-public", harness.Pod("pinned", "", harness.Command(pinned)))
-	was, s := app.state(ctx, c), save(ctx, c, "--volumes")
+	was, s := app.state(ctx, c), save(ctx, c)
 	c.Delete(ctx)
 
 	before, creates := belongings(ctx, engine), map[string]*harness.Process{}
@@ -97,7 +97,7 @@ var _ = It("a snapshot in a registry is restored on other container runtimes", f
 	was := app.state(ctx, c)
 	for _, runtime := range []string{"cri-dockerd", "cri-o", "containerd"} {
 		ref := registry.Address + "/snapshots:" + c.Name
-		Expect(save(ctx, c, "--volumes", "--to", ref).Images).To(HaveLen(1))
+		Expect(save(ctx, c, "--to", ref).Images).To(HaveLen(1))
 		c.Delete(ctx)
 		k.Must(ctx, "build", "node-image", "--runtime", runtime) // otherwise an older node image would be used
 		c = create(ctx, k, "--from", ref, "--runtime", runtime)
@@ -114,7 +114,7 @@ var _ = It("a fork has the volumes of csi-local, on Flannel", func(ctx SpecConte
 	must(c.Client.CoreV1().PersistentVolumeClaims("default").Create(ctx, claim, metav1.CreateOptions{}))
 	c.FinishPod(ctx, "default", harness.ClaimPod("writer", "", "data", harness.Command(busybox, "sh", "-c", "echo kept >/data/file")))
 	c.RunPod(ctx, "default", harness.ClaimPod("reader", "", "data", harness.Idle(busybox)))
-	s := save(ctx, c, "--volumes")
+	s := save(ctx, c)
 	c.Delete(ctx)
 
 	fork := create(ctx, k, "--from", s.Name, "--nodes", "1")
@@ -138,7 +138,7 @@ var _ = It("benchmarks restore against create, in alternating runs", harness.Ben
 				return c
 			})
 			if round == 0 {
-				s = save(ctx, c, "--volumes")
+				s = save(ctx, c)
 			}
 			c.Delete(ctx)
 			timed(what+", restored", func() *harness.Cluster { return create(ctx, k, "--from", s.Name) }).Delete(ctx)

@@ -23,8 +23,8 @@ var _ = It("Restoring a snapshot that lacks a stopped node keeps that node's vol
 	c.Must(ctx, "node", "stop", worker)
 	file := filepath.Join(GinkgoT().TempDir(), "failed.kluster")
 	api := must(kluster.Connect(ctx, kluster.Options{Program: c.Bin, Log: GinkgoWriter}))
-	must(api.Open(ctx, c.Name)).KeepFailed(ctx, failedTest{GinkgoT()}, kluster.SnapshotOptions{To: file, Volumes: true})
-	r := c.Must(ctx, "snapshot", "restore", file, "--cluster", c.Name, "--volumes")
+	must(api.Open(ctx, c.Name)).KeepFailed(ctx, failedTest{GinkgoT()}, kluster.SnapshotOptions{To: file})
+	r := c.Must(ctx, "snapshot", "restore", file, "--cluster", c.Name)
 
 	Expect(c.MustExec(ctx, worker, "sh", "-c", "cat /var/local-path-provisioner/*/file")).To(Equal("precious\n"))
 	Expect(r.Stderr).To(And(ContainSubstring("the snapshot has no volumes of "+worker), MatchRegexp(`left volume \S+_default_data on `+worker)))

@@ -40,7 +40,7 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		DeferCleanup(func(ctx context.Context) { Expect(before).To(ContainElements(belongings(ctx, engine))) })
 		app, c = newStack(ctx, 2, 2, 20), create(ctx, k, "--nodes", "2", "--hardened")
 		app.install(ctx, c)
-		was, first = app.state(ctx, c), save(ctx, c, "--volumes")
+		was, first = app.state(ctx, c), save(ctx, c)
 	}, inTime)
 
 	It("is listed with its added images and cannot be overwritten", func(ctx SpecContext) {
@@ -53,7 +53,7 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 	}, inTime)
 
 	It("stores only changed layers on a second save", func(ctx SpecContext) {
-		Expect(save(ctx, c, "--volumes").AddedBytes).To(BeNumerically("<", first.Bytes/10))
+		Expect(save(ctx, c).AddedBytes).To(BeNumerically("<", first.Bytes/10))
 	}, inTime)
 
 	DescribeTable("leaves no partial snapshot and keeps pods running", func(ctx SpecContext, signal syscall.Signal, code int) {
@@ -62,7 +62,7 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		// Install a fake tar that blocks, to pause the save while the pods are frozen.
 		c.MustExec(ctx, node, "sh", "-c", `echo 'touch /tmp/copying; while [ -e $0 ]; do sleep 0.1; done' >/usr/local/bin/tar; chmod +x /usr/local/bin/tar`)
 		DeferCleanup(func(ctx context.Context) { c.MustExec(ctx, node, "rm", "/usr/local/bin/tar", "/tmp/copying") })
-		p := must(k.Start(ctx, nil, "snapshot", "save", name, "--cluster", c.Name, "--volumes"))
+		p := must(k.Start(ctx, nil, "snapshot", "save", name, "--cluster", c.Name))
 		c.MustExec(ctx, node, "kluster-node", "await", "file", "/tmp/copying")
 		Expect(c.Exec(ctx, node, "grep", "-rqxE", "--include=freezer.state", "--include=cgroup.events", "FROZEN|frozen 1", "/sys/fs/cgroup")).To(succeed())
 		Expect(p.Signal(signal)).To(Succeed())
@@ -98,7 +98,7 @@ var _ = Describe("a snapshot of a hardened cluster", Ordered, ContinueOnFailure,
 		old.CertData, old.KeyData = c.Config.CertData, c.Config.KeyData
 		_, err := must(kubernetes.NewForConfig(old)).CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 		Expect(err).To(MatchError("Unauthorized"))
-		Expect(save(ctx, fork, "--volumes").AddedBytes).To(BeNumerically("<", first.Bytes/10), "the fork has the same images")
+		Expect(save(ctx, fork).AddedBytes).To(BeNumerically("<", first.Bytes/10), "the fork has the same images")
 	}, inTime)
 
 	It("contains exactly the writes up to its revision when saved to an encrypted file through the Go API", func(ctx SpecContext) {

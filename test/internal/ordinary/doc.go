@@ -11,7 +11,7 @@
 //   - liveness-only: Has only a liveness probe.
 //   - slow-start: Listens after eight seconds, and has no probes.
 //   - init-clone: Its init container needs an empty "emptyDir", to which the server then adds data.
-//   - init-address: Its init container writes the pod's IP to an "emptyDir" in memory.
+//   - init-address: Its init container writes the pod's IP in three spellings to an "emptyDir" in memory.
 //   - copied-build: Copies its build to an "emptyDir", unless a copy exists.
 //   - log-emptydir: Logs to an "emptyDir" every second.
 //   - pid-file: Writes a PID file, an access log and a heartbeat file outside volumes.
@@ -21,7 +21,13 @@
 //   - agent: A DaemonSet in kube-system, whose field manager is neither kubectl nor Helm.
 //   - pinned: Has a PodDisruptionBudget, a slow init container and at most one replica on each node.
 //   - leader: Renews a Lease. Its init container creates or touches a database in an "emptyDir".
-//   - webhook: Its init container writes a new CA to an "emptyDir", and to a ConfigMap. A suite must name it.
+//   - webhook: Its init container writes a new CA to an "emptyDir", and to a ConfigMap.
+//   - copied-ca: The same, but its init container first copies a file with its old time, as "cp -a" does.
+//   - unpacked-address: Its init container unpacks old files, as tar does, and writes the date and the pod's IP.
+//   - in-memory: Keeps what a test sends in memory.
+//   - var-cache: Keeps what a test sends in "/var/cache".
+//   - renders-config: Its entrypoint writes the date and the pod's IP to a file outside volumes.
+//   - large-emptydir: Fills an "emptyDir" that is too large to save when it starts.
 //   - finished-job: A Job that has completed.
 //   - dies-after-ready: Needs SYS_CHROOT eight seconds after its start, so it breaks on CRI-O. Only
 //     "runtimes" uses it.

@@ -28,8 +28,10 @@ type Row struct {
 	Data Storage
 	// Needs names a row that this one cannot run without. It exits when that row's container does.
 	Needs string
-	// LooseFiles lists its files outside volumes, except for logs and PID files.
+	// LooseFiles lists the files outside volumes that a restart loses.
 	LooseFiles []string
+	// Caches is true if only a restart undoes Row.Cache, and loses nothing else.
+	Caches bool
 	// KeepsWriting is true if it changes a volume without any request.
 	KeepsWriting bool
 	// BreaksOn names a container runtime on which it does not work.
@@ -90,13 +92,13 @@ var table = []Row{
 	// Consul's mesh gateway and redis-ha write a pod's own configuration in an init container.
 	{
 		Name: "init-address", volume: memory,
-		initArgs: "write-address /data/address", args: "-advertise /data/address", detail: " address=own",
+		initArgs: "write-address /data/address", args: "-join -advertise /data/address", detail: " address=own",
 	},
 	{Name: "copied-build", volume: emptyDir, args: "-copy-to /data"},
 	// The scheduler of Airflow's chart logs to an emptyDir.
 	{Name: "log-emptydir", KeepsWriting: true, volume: emptyDir, isRestricted: true, args: "-log /data/out.log -chatty"},
 	{
-		Name: "pid-file", LooseFiles: []string{"/tmp/heartbeat"},
+		Name: "pid-file",
 		args: "-pid /tmp/server.pid -log /var/log/server/access.log -heartbeat /tmp/heartbeat",
 	},
 	// A sealed server of Vault's chart runs, but fails its readiness probe.
@@ -117,6 +119,21 @@ var table = []Row{
 		Name: "webhook", Publishes: true, image: stable, volume: emptyDir,
 		initArgs: "certify /data/ca", args: "-ca /data/ca", detail: " ca=published",
 	},
+	{
+		Name: "copied-ca", Publishes: true, image: stable, volume: emptyDir,
+		initArgs: "-unpack /data -configmap copied-ca certify /data/ca", args: "-configmap copied-ca -ca /data/ca", detail: " ca=published",
+	},
+	{
+		Name: "unpacked-address", volume: emptyDir,
+		initArgs: "-unpack /data -dated write-address /data/address", args: "-advertise /data/address", detail: " address=own",
+	},
+	// Redis without persistence, and nginx's proxy cache.
+	{Name: "in-memory", Caches: true},
+	{Name: "var-cache", Caches: true, args: "-cache /var/cache/server/page"},
+	// The entrypoint of Vault's chart copies its configuration, and inserts the pod's IP.
+	{Name: "renders-config", args: "-dated -render -advertise /etc/server/address", detail: " address=own"},
+	// A model server downloads its model when it starts.
+	{Name: "large-emptydir", image: stable, volume: emptyDir, args: "-download /data/model"},
 	{Name: "finished-job", kind: oneJob, image: stable, probe: noProbe, args: "report"},
 	{Name: "dies-after-ready", BreaksOn: "cri-o", args: "-chroot-after 8s"},
 }
@@ -124,6 +141,11 @@ var table = []Row{
 // All returns the rows that work on every runtime, and leave the objects as they are.
 func All() []Row {
 	return xslices.Filter(table, func(r Row) bool { return r.BreaksOn == "" && !r.Publishes })
+}
+
+// AllWithPublishing is like All, but includes the rows whose start changes an object.
+func AllWithPublishing() []Row {
+	return xslices.Filter(table, func(r Row) bool { return r.BreaksOn == "" })
 }
 
 // AllWithBreaking returns every row.

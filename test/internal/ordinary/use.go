@@ -130,7 +130,7 @@ func (r Row) Seed(ctx context.Context, c *harness.Cluster) {
 	gomega.Expect(r.request(ctx, c, "/seed")).To(gomega.BeEmpty(), "seeding %s", r.Name)
 }
 
-// Cache changes a server's answer in its memory alone, where no reset can see it.
+// Cache changes a server's answer in its memory or its cache, where no reset can see it.
 func (r Row) Cache(ctx context.Context, c *harness.Cluster) {
 	ginkgo.GinkgoHelper()
 	gomega.Expect(r.request(ctx, c, "/cache")).To(gomega.BeEmpty(), "filling the cache of %s", r.Name)

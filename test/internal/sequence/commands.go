@@ -35,8 +35,8 @@ var commands = []command{
 	{name: "restart-node", do: restartNode, keeps: KeepsEmptyDirs},
 	{name: "checkpoint", do: checkpoint},
 	{name: "reset", do: reset("reset")},
-	{name: "reset-volumes", when: checkpointFits, do: reset("reset --volumes")},
-	{name: "reset-hard", when: checkpointFits, do: reset("reset --hard --volumes")},
+	{name: "reset-objects", when: checkpointFits, do: reset("reset --volumes=false")},
+	{name: "reset-hard", when: checkpointFits, do: reset("reset --hard")},
 	{name: "reset-load", when: checkpointFits, do: resetAndLoad},
 	{name: "snapshot", do: snapshot},
 	{name: "restore", when: snapshotFits, do: restore},
@@ -145,26 +145,26 @@ func returnTo(m *model, saved State, line string) {
 	}
 	m.Objects = slices.Clone(saved.Objects)
 	m.HasAddon = saved.HasAddon
-	if strings.Contains(line, "--volumes") {
+	if !strings.Contains(line, "--volumes=false") {
 		m.Rows = slices.Clone(saved.Rows)
 	}
 }
 
 func resetAndLoad(m *model) {
 	m.Build++
-	returnTo(m, m.checkpoint, "reset --volumes --load $IMAGE")
+	returnTo(m, m.checkpoint, "reset --load $IMAGE")
 }
 
 func snapshotFile(m *model) string { return fmt.Sprintf("$DIR/%d.kluster", m.snapshots) }
 
 func snapshot(m *model) {
 	m.snapshots++
-	m.run("snapshot save saved --volumes --to %s", snapshotFile(m))
+	m.run("snapshot save saved --to %s", snapshotFile(m))
 	m.snapshot = m.clone()
 	m.snapshot.lacksEmptyDirs = true
 }
 
-func restore(m *model) { returnTo(m, m.snapshot, "snapshot restore --volumes "+snapshotFile(m)) }
+func restore(m *model) { returnTo(m, m.snapshot, "snapshot restore "+snapshotFile(m)) }
 
 // fork continues on a copy of the last snapshot, at times on another runtime.
 func fork(m *model) {

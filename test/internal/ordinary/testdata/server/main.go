@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -26,6 +27,13 @@ var (
 	config    = flag.String("config", "", "file that is read once, and is part of the answer")
 	advertise = flag.String("advertise", "", "file that must hold the pod's IP")
 	caFile    = flag.String("ca", "", "file that must hold the published CA")
+	configMap = flag.String("configmap", "webhook", "ConfigMap that holds the published CA")
+	join      = flag.Bool("join", false, "add a file beside the one that holds the pod's IP")
+	render    = flag.Bool("render", false, "write the file that holds the pod's IP")
+	dated     = flag.Bool("dated", false, "add the time to that file")
+	unpackTo  = flag.String("unpack", "", "directory that gets a file with an old modification time")
+	cacheFile = flag.String("cache", "", "file that holds the cache, instead of memory")
+	model     = flag.String("download", "", "file that is created with 257 MiB")
 	copyTo    = flag.String("copy-to", "", "directory that gets a copy of the build, unless it has one")
 	logFile   = flag.String("log", "", "file that gets a line for each request")
 	chatty    = flag.Bool("chatty", false, "also log a line every second")
@@ -41,13 +49,17 @@ var client = &http.Client{Timeout: 4 * time.Second, Transport: &http.Transport{D
 
 func main() {
 	flag.Parse()
+	if *unpackTo != "" {
+		write(filepath.Join(*unpackTo, "build"), read("/build"))
+		check(os.Chtimes(filepath.Join(*unpackTo, "build"), time.Unix(1, 0), time.Unix(1, 0)))
+	}
 	switch flag.Arg(0) {
 	case "":
 		serve()
 	case "clone":
 		clone(flag.Arg(1))
 	case "write-address":
-		write(flag.Arg(1), os.Getenv("POD_IP"))
+		writeAddress(flag.Arg(1))
 	case "await":
 		await(flag.Arg(1))
 	case "apply":
@@ -71,13 +83,19 @@ func serve() {
 	http.HandleFunc("/{$}", func(w http.ResponseWriter, r *http.Request) {
 		logLine("GET / from " + r.RemoteAddr)
 		fmt.Fprint(w, greeting, state())
-		if cached.Load() {
+		if _, err := os.Stat(*cacheFile); err == nil || cached.Load() {
 			fmt.Fprint(w, " cached")
 		}
 	})
 	http.HandleFunc("/seed", func(http.ResponseWriter, *http.Request) { write(rowsFile(), "seed") })
 	http.HandleFunc("/add", func(http.ResponseWriter, *http.Request) { appendTo(rowsFile(), ",row") })
-	http.HandleFunc("/cache", func(http.ResponseWriter, *http.Request) { cached.Store(true) })
+	http.HandleFunc("/cache", func(http.ResponseWriter, *http.Request) {
+		if *cacheFile == "" {
+			cached.Store(true)
+			return
+		}
+		write(*cacheFile, "page")
+	})
 	http.HandleFunc("/crash", func(http.ResponseWriter, *http.Request) { os.Exit(1) })
 	http.HandleFunc("/healthz", func(w http.ResponseWriter, _ *http.Request) {
 		if *standby {
@@ -93,6 +111,12 @@ func start() string {
 	greeting := "build=" + installedBuild()
 	if *config != "" {
 		greeting += " config=" + read(*config)
+	}
+	if *render {
+		writeAddress(*advertise)
+	}
+	if *model != "" {
+		download(*model)
 	}
 	if *advertise != "" {
 		greeting += " address=" + advertised()
@@ -143,13 +167,35 @@ func installedBuild() string {
 	return read(installed)
 }
 
+// spelledAddress returns the pod's IP with dots, with dashes and in hexadecimal.
+func spelledAddress() string {
+	ip := netip.MustParseAddr(os.Getenv("POD_IP"))
+	return fmt.Sprintf("%s %s.pod %x\n", ip, strings.ReplaceAll(ip.String(), ".", "-"), ip.AsSlice())
+}
+
+func writeAddress(file string) {
+	text := spelledAddress()
+	if *dated {
+		text += time.Now().Format(time.StampNano)
+	}
+	write(file, text)
+}
+
 func advertised() string {
-	// The server's own file makes the volume more than the init container's output.
-	write(filepath.Join(filepath.Dir(*advertise), "member"), "joined")
-	if address := read(*advertise); address != os.Getenv("POD_IP") {
+	if *join { // the server's own file makes the volume more than the init container's output
+		write(filepath.Join(filepath.Dir(*advertise), "member"), "joined")
+	}
+	if address := read(*advertise); !strings.HasPrefix(address, spelledAddress()) {
 		return address + ", which is not the pod's"
 	}
 	return "own"
+}
+
+func download(file string) {
+	f, err := os.Create(file)
+	check(err)
+	check(syscall.Fallocate(int(f.Fd()), 0, 0, 257<<20))
+	check(f.Close())
 }
 
 // state returns the part of the answer that is read for each request.
@@ -176,13 +222,13 @@ func state() string {
 }
 
 func caPath() string {
-	return "/api/v1/namespaces/" + read(account+"namespace") + "/configmaps/webhook"
+	return "/api/v1/namespaces/" + read(account+"namespace") + "/configmaps/" + *configMap
 }
 
 func certify(file string) {
-	const object = `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "webhook"}, "data": {"ca": %q}}`
+	const object = `{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": %q}, "data": {"ca": %q}}`
 	write(file, rand.Text())
-	check(apply(caPath()+"?fieldManager=server&force=true", fmt.Sprintf(object, read(file))))
+	check(apply(caPath()+"?fieldManager=server&force=true", fmt.Sprintf(object, *configMap, read(file))))
 }
 
 func publishedCA() string {
