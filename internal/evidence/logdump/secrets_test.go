@@ -1,9 +1,11 @@
 package logdump
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"regexp"
@@ -21,6 +23,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 	"github.com/kluster-project/kluster/internal/spec/history"
+	"github.com/kluster-project/kluster/provider"
 )
 
 func secretOf(values ...string) *corev1.Secret {
@@ -198,6 +201,35 @@ func TestLogsStartAtTheLastReset(t *testing.T) {
 	if s.Since == nil || s.Since.Before(reset) {
 		t.Errorf("the summary says that logs start at %v, want %v or later", s.Since, reset)
 	}
+}
+
+func TestEarlierLogsAreLeftOutIfTheLastResetIsUnknown(t *testing.T) {
+	const logFile = "x_p_u/c/0.log"
+	l := newLab(t, output{})
+	archive := strings.NewReader(podTar(t, plain("/var/log/pods/"+logFile, logLine("perhaps an earlier test"))))
+	if err := l.CopyTo(t.Context(), l.machines[1].ID, "/", archive); err != nil {
+		t.Fatal(err)
+	}
+	l.stop(t, "b")
+
+	s, got := l.export(t, func(o *Options) { o.Provider = unreadableReset{o.Provider} })
+
+	if text := got["nodes/b/pods/"+logFile]; text != "" {
+		t.Errorf("got the log %q, want none", text)
+	}
+	if missing := fmt.Sprint(s.Missing); !strings.Contains(missing, "reading the time of its last reset") {
+		t.Errorf("the summary lists %s as missing, want the cause", missing)
+	}
+}
+
+// unreadableReset is a provider that cannot copy the mark of a node's last reset.
+type unreadableReset struct{ provider.Provider }
+
+func (p unreadableReset) CopyFrom(ctx context.Context, id, file string) (io.ReadCloser, error) {
+	if file == resetFile {
+		return nil, io.ErrUnexpectedEOF
+	}
+	return p.Provider.CopyFrom(ctx, id, file)
 }
 
 func TestSecretsThatAreReadLateAreHiddenToo(t *testing.T) {
