@@ -11,6 +11,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/nodeagent/files"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -30,6 +31,8 @@ const (
 
 	// statusCacheTime is how long the kubelet remembers a removed container, and would count a restart.
 	statusCacheTime = 1200 * time.Millisecond
+	// statusWriteTime is how long a busy kubelet takes to send the status of one pod. It sends them in turn.
+	statusWriteTime = 150 * time.Millisecond
 	// suspendTimeout is short, because a process in an uninterruptible sleep stops only when it wakes up.
 	suspendTimeout = 2 * time.Second
 	// releaseTimeout is limited, because a kubelet never releases a pod whose CSI driver is gone.
@@ -131,6 +134,10 @@ func (c podControl) forget(ctx context.Context, r agentapi.Forget) error {
 	}
 	if !await(ctx, cleanupTimeout, func() bool { return !c.exists(bait) && !slices.ContainsFunc(r.Pods, c.isRemembered) }) {
 		return errors.New("the kubelet did not clean up its pods within a minute")
+	}
+	// It may still be sending the final statuses, which would mark the restarted pods as failed.
+	if !r.BackOff && !wait.For(ctx, time.Duration(len(c.suspended()))*statusWriteTime) {
+		return context.Cause(ctx)
 	}
 	c.limitPIDs(r.Pods, "max")
 	for _, pod := range r.Pods {

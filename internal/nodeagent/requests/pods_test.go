@@ -74,6 +74,18 @@ func TestForgetRestartsTheKubeletAndWaitsForIt(t *testing.T) {
 	})
 }
 
+func TestForgetGivesTheKubeletTimeForEachFinalStatus(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNode(t)
+		n.must(podControl{n.Node}.mark([]types.UID{podA, podB}, discarded))
+		began := time.Now()
+
+		n.do(agentapi.StepForget.With(agentapi.Forget{}))
+
+		expect(t, "time", time.Since(began), 2*statusWriteTime)
+	})
+}
+
 func TestTheKubeletRestartsAfterTheKilledContainersAreGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newFakeNode(t)
