@@ -76,7 +76,8 @@ func (n *Node) stopKubernetes(ctx context.Context, runtime cri.Runtime) error {
 	if _, err := n.script(ctx, "stopping the kubelet", "systemctl stop kubelet", nil); err != nil {
 		return err
 	}
-	script := fmt.Sprintf(`%[1]s rmp --all --force; test -z "$(%[1]s pods --quiet)"`, shellescape.QuoteCommand(runtime.CrictlCommand))
+	// On a busy host, that takes longer than crictl.yaml allows.
+	script := fmt.Sprintf(`%[1]s --timeout=2m rmp --all --force; test -z "$(%[1]s pods --quiet)"`, shellescape.QuoteCommand(runtime.CrictlCommand))
 	_, err := n.script(ctx, "removing the pods", script, nil)
 	return err
 }

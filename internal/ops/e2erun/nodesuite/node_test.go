@@ -80,7 +80,7 @@ func TestPrepareCRITest(t *testing.T) {
 	if !slices.Equal(args, want) {
 		t.Errorf("got the flags %q, want %q", args, want)
 	}
-	if len(fake.scripts) != 2 || fake.scripts[0] != "umask 022; systemctl stop kubelet" || !strings.Contains(fake.scripts[1], runtime.Socket+" rmp --all") {
+	if len(fake.scripts) != 2 || fake.scripts[0] != "umask 022; systemctl stop kubelet" || !strings.Contains(fake.scripts[1], runtime.Socket+" --timeout=2m rmp --all") {
 		t.Errorf("got %q, want the kubelet to stop before the pods are removed", fake.scripts)
 	}
 
