@@ -10,9 +10,9 @@
 //  4. Start what was stopped.
 //  5. Wait until the cluster equals the checkpoint, and its nodes, pods, Services and leaders are back.
 //
-// If the cluster still differs after ten seconds, kluster takes the hard path and restarts all pods. If that
-// does not help, the reset fails and names the controller, which usually runs outside the cluster. The next
-// reset completes an interrupted one.
+// If the cluster still differs after ten seconds, kluster takes the hard path and restarts all pods that lose
+// no files. If that does not help, the reset fails and names the controller, which usually runs outside the
+// cluster. The next reset completes an interrupted one.
 //
 // The kubelet would replace a killed controller manager at once, and back off the next time. A reset
 // therefore suspends it, and later removes its container while the kubelet is suspended, so that the kubelet

@@ -34,6 +34,8 @@ type plan struct {
 	backsOff []string
 	// distrusted names the nodes whose pods all start again.
 	distrusted []string
+	// isSecondTry is true if something kept changing objects after the first try. Any pod may be the cause.
+	isSecondTry bool
 	// restores holds the volume directories to restore, by node name.
 	restores map[string][]string
 	// restartsAgent is true if the network agent, which installs MetalLB once per start, has done so.

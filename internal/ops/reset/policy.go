@@ -36,6 +36,9 @@ func (k KeptPod) String() string {
 }
 
 func (g goal) restartsUnchanged(pod *corev1.Pod, seen *observation, p plan) bool {
+	if p.isSecondTry && (!g.saved.isUsers(pod) || g.whyKept(pod, seen.nodes[pod.Spec.NodeName]) == "") {
+		return true
+	}
 	if p.isUnused || p.policy == RestartNone {
 		return false
 	}

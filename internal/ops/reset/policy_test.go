@@ -27,6 +27,7 @@ func TestAResetRestartsThePodsThatLoseNoFiles(t *testing.T) {
 		{name: "files outside volumes", change: withFiles, want: "client", wantKept: "[{ns/db it has files outside its volumes}]"},
 		{name: "files, and an explicit restart", plan: plan{policy: RestartAll}, change: withFiles, want: "client db"},
 		{name: "files that a test has changed", plan: plan{changedPods: keysOf("db")}, change: withFiles, want: "client db"},
+		{name: "a second try", plan: plan{isSecondTry: true, policy: RestartNone}, change: withFiles, want: "client dns"},
 		{name: "files, and no test", plan: plan{isUnused: true}, change: withFiles, wantKept: "[{ns/db it has files outside its volumes}]"},
 		{
 			name: "hidden files", change: func(_ *world, n *nodeState) { n.Containers[1].HidesFiles = true },

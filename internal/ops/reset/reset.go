@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -304,7 +303,7 @@ func (r *reset) apply(ctx context.Context) error {
 }
 
 // undo runs the steps. If their path turns out not to be enough, it runs them on the hard path, and
-// restarts all pods.
+// restarts all pods that lose no files.
 func (r *reset) undo(ctx context.Context) error {
 	r.stopped = stopped{pods: map[string][]types.UID{}}
 	err := steps.Run(ctx, r, r.target.Reporter, steps.Back{}, resetSteps)
@@ -315,7 +314,10 @@ func (r *reset) undo(ctx context.Context) error {
 	case !r.isHard():
 		r.plan.raise(hardPath, "the "+r.plan.path.String()+" path was not enough: "+unfinished.reason)
 		r.target.Reporter.Note("trying the hard path, because %s", r.plan.reason)
-		r.plan.distrusted = slices.Collect(maps.Keys(r.seen.nodes))
+		r.plan.isSecondTry = true
+		if err := r.look(ctx); err != nil { // the last look did not measure the volumes
+			return err
+		}
 		return r.undo(ctx)
 	}
 	return failure.With(fmt.Errorf("cannot reset cluster %q to %s: %w", r.target.name, r.from.title, unfinished),
