@@ -47,6 +47,8 @@ type Info struct {
 	// EmptyDirLimit is the largest size of a saved emptyDir volume. It is 0 if the checkpoint is too old to
 	// have any.
 	EmptyDirLimit int64 `json:"emptyDirLimit,omitempty"`
+	// RecordsWriters is true if the checkpoint omits the emptyDir volumes that only init containers had written.
+	RecordsWriters bool `json:"recordsWriters,omitempty"`
 	// Replaced is true if the user overwrote the automatic "created" checkpoint with this one.
 	Replaced bool `json:"replaced,omitempty"`
 	// Damaged is true if the checkpoint cannot be read. Only Name is then set.

@@ -70,6 +70,11 @@ func (g goal) whyKept(pod *corev1.Pod, n nodeState) string {
 			return "its emptyDir " + strconv.Quote(path.Base(dir)) + " was not saved"
 		}
 	}
+	// Its init containers could publish a new CA, which the saved files would not match.
+	isSaved := func(run agentapi.InitRun) bool { return g.emptyDirs[run.Dir].Dir != "" }
+	if g.lacksWriters && slices.ContainsFunc(agentapi.InitRuns(pod), isSaved) && g.saved.isWorker(pod) {
+		return "the checkpoint does not record who wrote its emptyDir"
+	}
 	if saved.HasFiles {
 		return "it has files outside its volumes"
 	}

@@ -62,3 +62,28 @@ func TestAResetRestartsThePodsThatLoseNoFiles(t *testing.T) {
 		})
 	}
 }
+
+func TestAnOlderCheckpointKeepsAPodThatMayPublishItsFiles(t *testing.T) {
+	const spec = "serviceAccountName: db, volumes: [{name: scratch, emptyDir: {}}], initContainers: [{name: a, " + mountsScratch + "}]"
+	const status = "{initContainerStatuses: [{name: a, containerID: 'cri://a', state: {terminated: {exitCode: 0}}}]}"
+	for _, tt := range []struct {
+		name, rule     string
+		recordsWriters bool
+		wantKept       bool
+	}{
+		{name: "older", rule: everything, wantKept: true},
+		{name: "older, and the pod only reads", rule: "{apiGroups: ['*'], resources: ['*'], verbs: [get]}"},
+		{name: "current", rule: everything, recordsWriters: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w := newWorld(t, operator("db", tt.rule).with(objects{pods + "ns/db": podWith("db", "", spec, status)}), nil)
+			info := Info{EmptyDirLimit: 1, RecordsWriters: tt.recordsWriters, Nodes: []Node{{EmptyDirs: []EmptyDir{{Dir: scratchDir}}}}}
+			w.goal.savedVolumes = info.savedVolumes()
+			_, n := application(t)
+
+			if why := w.goal.whyKept(w.goal.saved.userPod("db"), *n); (why != "") != tt.wantKept {
+				t.Errorf("got the reason %q, want one: %t", why, tt.wantKept)
+			}
+		})
+	}
+}

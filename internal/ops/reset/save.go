@@ -136,6 +136,7 @@ func (t *target) save(ctx context.Context, info Info) (*Info, error) {
 func (t *target) saveWithMounts(ctx context.Context, info Info) (*Info, error) {
 	info.Version, info.ID, info.Kubernetes = Version, rand.Text(), t.kubernetes
 	info.EmptyDirLimit = emptyDirLimit
+	info.RecordsWriters = true
 	db, err := t.captureSettled(ctx, &info)
 	if err != nil {
 		return nil, err

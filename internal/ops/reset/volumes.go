@@ -25,12 +25,15 @@ type savedVolumes struct {
 	mounts  localvolume.HostMounts
 	// emptyDirs is keyed by directory. It is nil if no emptyDir volume could be saved.
 	emptyDirs map[string]EmptyDir
+	// lacksWriters is true if some of those may hold only the output of init containers.
+	lacksWriters bool
 }
 
 func (i Info) savedVolumes() savedVolumes {
 	saved := savedVolumes{dirs: map[string][]string{}, listed: sets.New[string](), hasData: true, mounts: i.Mounts}
 	if i.EmptyDirLimit > 0 {
 		saved.emptyDirs = map[string]EmptyDir{}
+		saved.lacksWriters = !i.RecordsWriters
 	}
 	for _, n := range i.Nodes {
 		for _, e := range n.EmptyDirs {
