@@ -189,6 +189,9 @@ func notePods(a *app, r *reset.Result) {
 	for _, kept := range r.KeptPods {
 		a.Reporter().Note("%s", kept)
 	}
+	for _, pod := range r.Unchecked {
+		a.Reporter().Note("warning: pod %s has restarted, and kluster cannot tell whether it has lost files", pod)
+	}
 	for _, pod := range r.NotListening {
 		a.Reporter().Note("warning: pod %s does not listen on all of its ports again", pod)
 	}

@@ -139,7 +139,7 @@ func (r *runner) call(ctx context.Context, args ...string) harness.Result {
 const failureWarning = `(?i)warning: .*(not ready|not become ready|are broken|not recovered|may fail|cannot |could not )`
 
 // lostData matches the error of a reset that has restarted a pod whose data was not saved.
-var lostData = regexp.MustCompile(`error: .*(lost files outside its volumes|has lost its data, which was not saved)`)
+var lostData = regexp.MustCompile(`error: .*pod workloads/\S+ (lost files outside its volumes|has lost its data, which was not saved)`)
 
 func (r *runner) must(ctx context.Context, args ...string) {
 	result := r.call(ctx, args...)

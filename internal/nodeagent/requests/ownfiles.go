@@ -165,7 +165,16 @@ func (o ownFiles) compare(ctx context.Context, r agentapi.CompareFiles) ([]agent
 	if err := files.Write(file, encode.JSON(record), 0o600); err != nil {
 		return nil, err
 	}
-	return changes, o.noteRestarts(r, changes)
+	if err := o.noteRestarts(r, changes); err != nil {
+		return nil, err
+	}
+
+	for _, c := range containers {
+		if c.Running && slices.Contains(r.Restarted, c.Pod) && locate(&containerFiles{Pod: c.Pod, Name: c.Name}) == nil {
+			changes = append(changes, agentapi.FileChange{Pod: c.Pod, Container: c.Name, AreHidden: true})
+		}
+	}
+	return changes, nil
 }
 
 // noteRestarts records which pods have written their files again, so that later resets can restart them.

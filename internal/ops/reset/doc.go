@@ -76,6 +76,7 @@
 //     restarted pod writes with other credentials, the reset fails. If a client outside the cluster changes
 //     an object while an operator restarts, kluster attributes the change to the operator, and keeps it.
 //   - kluster cannot see the files and ports of a pod in gVisor or Kata, so it cannot tell what a restart loses.
+//   - A Job's pod must be able to run again, so its files are not checked after a restart.
 //   - A pod that keeps running keeps what it read from a ConfigMap or Secret that a test changed and changed back.
 //   - A node keeps the proofs of the ten snapshots that were saved or restored last. Without one, "snapshot restore"
 //     copies every volume, and restarts only changed pods.

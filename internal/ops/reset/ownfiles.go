@@ -108,20 +108,54 @@ func (r *reset) checkPods(ctx context.Context) error {
 	changes, err := r.compareFiles(ctx, restarted, func(uids []types.UID) agentapi.CompareFiles {
 		return agentapi.CompareFiles{ID: r.goal.id, Restarted: uids}
 	})
-	r.noteLostFiles(changes)
-	return err
+	if err != nil {
+		return err
+	}
+	if err := r.noteLostFiles(changes); err != nil {
+		return err
+	}
+	return r.findEmptiedVolumes(ctx)
 }
 
-func (r *reset) noteLostFiles(changes []agentapi.FileChange) {
-	for _, change := range changes {
-		if change.Dir != "" {
-			r.lostEmptyDirs = append(r.lostEmptyDirs, change.Dir)
-			continue
+// findEmptiedVolumes covers the emptyDir volumes of which nothing is recorded, as for an older snapshot. One has lost
+// data if it has fewer files than before the restart.
+func (r *reset) findEmptiedVolumes(ctx context.Context) error {
+	unrecorded := xslices.Filter(r.emptyDirResults(), func(v VolumeResult) bool { return v.Action == VolumeUnrecorded })
+	if len(unrecorded) == 0 {
+		return nil
+	}
+	now, err := r.target.look(ctx, view{measureVolumes: true})
+	if err != nil {
+		return err
+	}
+
+	for _, v := range unrecorded {
+		before, _ := r.first.nodes[v.Node].volume(v.Path)
+		after, _ := now.nodes[v.Node].volume(v.Path)
+		if after.Files < before.Files {
+			r.lostEmptyDirs = append(r.lostEmptyDirs, v.Path)
 		}
+	}
+	return nil
+}
+
+// noteLostFiles returns an error if a pool cannot tell what a restart has lost, unless its user requested restarts.
+func (r *reset) noteLostFiles(changes []agentapi.FileChange) error {
+	for _, change := range changes {
 		name := nameOf(r.goal.saved.userPod(change.Pod))
-		r.result.LostFiles = append(r.result.LostFiles, LostFiles{Pod: name, Container: change.Container, Files: change.Paths, Count: change.Count})
+		switch {
+		case change.AreHidden && r.plan.isPooled && r.plan.policy != RestartAll:
+			return fmt.Errorf("pod %s has restarted, and kluster cannot list its files; to accept that, use --restart-pods", name)
+		case change.AreHidden:
+			r.result.Unchecked = xslices.Distinct(append(r.result.Unchecked, name))
+		case change.Dir != "":
+			r.lostEmptyDirs = append(r.lostEmptyDirs, change.Dir)
+		default:
+			r.result.LostFiles = append(r.result.LostFiles, LostFiles{Pod: name, Container: change.Container, Files: change.Paths, Count: change.Count})
+		}
 	}
 	slices.SortFunc(r.result.LostFiles, func(a, b LostFiles) int { return strings.Compare(a.String(), b.String()) })
+	return nil
 }
 
 // compareFiles sends a request to each node that has one of the pods.

@@ -50,14 +50,57 @@ func TestLostFilesGiveStatus3(t *testing.T) {
 	} {
 		w, n := application(t)
 		w.seen.nodes["a"] = *n
-		r := &reset{goal: w.goal, seen: w.seen, planned: w.seen, plan: plan{restarts: keysOf("db")}}
+		r := &reset{goal: w.goal, seen: w.seen, first: w.seen, plan: plan{restarts: keysOf("db")}}
 		change.Pod, change.Paths, change.Count = "db", []string{"/rows"}, 2
 
-		r.noteLostFiles([]agentapi.FileChange{change})
+		if err := r.noteLostFiles([]agentapi.FileChange{change}); err != nil {
+			t.Fatal(err)
+		}
 		r.completeResult()
 
 		if err := r.result.err("it"); failure.Code(err) != failure.CodeTests || !strings.Contains(err.Error(), want) {
 			t.Errorf("got the error %v, want status 3 and %q", err, want)
+		}
+	}
+}
+
+func TestAPoolDoubtsARestartedPodWhoseFilesAreHidden(t *testing.T) {
+	for _, tt := range []struct {
+		name     string
+		plan     plan
+		wantsErr bool
+	}{
+		{name: "a reset"},
+		{name: "a pool", plan: plan{isPooled: true}, wantsErr: true},
+		{name: "a pool that restarts all pods", plan: plan{isPooled: true, policy: RestartAll}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w, _ := application(t)
+			r := &reset{goal: w.goal, plan: tt.plan}
+
+			err := r.noteLostFiles([]agentapi.FileChange{{Pod: "db", Container: "c", AreHidden: true}})
+
+			if isNamed := len(r.result.Unchecked) == 1; (err != nil) != tt.wantsErr || isNamed == tt.wantsErr {
+				t.Errorf("got the error %v and the pods %q, want an error: %t, and otherwise the pod", err, r.result.Unchecked, tt.wantsErr)
+			}
+		})
+	}
+}
+
+func TestAnUnrecordedEmptyDirIsLostIfItHasFewerFiles(t *testing.T) {
+	for filesAfterwards, want := range []VolumeAction{VolumeRestoredEmpty, VolumeUnrecorded} {
+		r := restartingDatabase(t, func(agentapi.Request) agentapi.Reply {
+			return agentapi.Reply{Volumes: []agentapi.Volume{{Dir: scratchDir, Pod: "db", Files: filesAfterwards}}}
+		})
+		r.first, r.goal.emptyDirs = r.seen, nil
+		clear(r.seen.nodes["a"].Proofs)
+
+		if err := r.findEmptiedVolumes(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+
+		if got := r.emptyDirResults()[0].Action; got != want {
+			t.Errorf("with %d files instead of 1: got %q, want %q", filesAfterwards, got, want)
 		}
 	}
 }

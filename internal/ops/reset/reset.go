@@ -58,13 +58,13 @@ type reset struct {
 	// work is the part of goal that comes from from.work.
 	work work
 	goal goal
-	// found holds the objects before the reset. planned is the observation that the plan follows from, and seen the
+	// found holds the objects before the reset. first is the observation before any pod has stopped, and seen the
 	// last one.
-	found         state
-	planned, seen *observation
-	plan          plan
-	stopped       stopped
-	seeding       seeding
+	found       state
+	first, seen *observation
+	plan        plan
+	stopped     stopped
+	seeding     seeding
 	// loadedTags are the tags of the images that the reset has loaded.
 	loadedTags []string
 	// lostEmptyDirs are the directories of the unsaved volumes whose files did not come back.
@@ -126,7 +126,7 @@ func run(ctx context.Context, env *cluster.Env, opt Options, loadSource loader) 
 	if err := r.inspectOrRecover(ctx, loadSource); err != nil {
 		return nil, err
 	}
-	r.planned = r.seen
+	r.first = r.seen
 	// Locking takes longer than comparing, so a reset that has nothing to change takes no lock.
 	switch {
 	case r.hasWork():
@@ -145,7 +145,7 @@ func run(ctx context.Context, env *cluster.Env, opt Options, loadSource loader) 
 
 func (r *reset) completeResult() {
 	r.result.Pods = xslices.Map(r.restartedUserPods(), nameOf)
-	r.result.KeptPods = r.goal.keptPods(r.planned, r.plan)
+	r.result.KeptPods = r.goal.keptPods(r.first, r.plan)
 	if r.result.Changes == nil {
 		r.result.Changes = []Change{}
 	}
@@ -153,7 +153,7 @@ func (r *reset) completeResult() {
 	if r.isHard() {
 		r.result.Reason = r.plan.reason
 	}
-	r.result.Volumes = xslices.Distinct(slices.Concat(r.result.Volumes, r.goal.volumesWithoutData(r.planned), r.emptyDirResults()))
+	r.result.Volumes = xslices.Distinct(slices.Concat(r.result.Volumes, r.goal.volumesWithoutData(r.first), r.emptyDirResults()))
 }
 
 func (r *reset) restartedUserPods() []*corev1.Pod {
@@ -286,6 +286,7 @@ func (r *reset) apply(ctx context.Context) error {
 	if err := r.checkPeers(ctx); err != nil {
 		return err
 	}
+	r.first = r.seen
 	r.noteChanges()
 	began := time.Now()
 	if err := r.undo(ctx); err != nil { // the history stays, and must not blame the pods that the reset has killed

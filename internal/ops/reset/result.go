@@ -30,6 +30,8 @@ type Result struct {
 	KeptPods []KeptPod `json:"keptPods,omitempty"`
 	// LostFiles lists the restarted containers whose files outside volumes did not come back.
 	LostFiles []LostFiles `json:"lostFiles,omitempty"`
+	// Unchecked lists the restarted pods whose files kluster cannot list, as in gVisor.
+	Unchecked []string `json:"unchecked,omitempty"`
 	// NotListening lists the restarted pods that did not open all of their ports again.
 	NotListening []string `json:"notListening,omitempty"`
 	// Restarted lists the pods that started again because of a loaded image, as NAMESPACE/NAME. Finished

@@ -94,7 +94,6 @@ func (r *reset) awaitControlPlane(ctx context.Context, step status.Step) error {
 
 // extendPlan makes the plan cover r.seen.
 func (r *reset) extendPlan() {
-	r.planned = r.seen
 	r.plan = r.goal.extend(r.plan, r.seen)
 	if len(r.work) > 0 && slices.ContainsFunc(r.goal.saved.restarted(r.plan), r.goal.saved.isWorker) {
 		// Adding their next work to the last one would let the cluster drift away from the checkpoint.

@@ -63,4 +63,6 @@ type FileChange struct {
 	Count int
 	// AreBusy is true if a kept pod was still changing all of them, so that a test need not be the cause.
 	AreBusy bool
+	// AreHidden is true if a container has restarted whose files the node cannot list. Count is then 0.
+	AreHidden bool
 }
