@@ -2,11 +2,18 @@ package requests
 
 import (
 	"bytes"
+	"crypto/x509"
 	"encoding/hex"
+	"fmt"
+	"net"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
+
+	"k8s.io/client-go/util/cert"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
 // This file finds a pod's IP addresses in its files.
@@ -48,7 +55,14 @@ func spellings(address netip.Addr) []string {
 }
 
 func (m addressMoves) hasNewAddress(content []byte) bool {
+	content = fmt.Append(slices.Clip(content), "\n", certifiedAddresses(content))
 	return slices.ContainsFunc(m, func(move addressMove) bool { return indexOfAddress(content, move.to) >= 0 })
+}
+
+// certifiedAddresses returns the IP addresses in the certificates of a PEM file.
+func certifiedAddresses(content []byte) []net.IP {
+	certificates, _ := cert.ParseCertsPEM(content) // most files have none
+	return xslices.FlatMap(certificates, func(c *x509.Certificate) []net.IP { return c.IPAddresses })
 }
 
 // apply returns content with the new addresses.

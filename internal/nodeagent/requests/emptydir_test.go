@@ -8,6 +8,8 @@ import (
 	"path"
 	"testing"
 
+	"k8s.io/client-go/util/cert"
+
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
@@ -32,6 +34,10 @@ func nodeWithVolume(t *testing.T, current, saved volumeFiles) *fakeNode {
 
 func TestAVolumeComesBackWhole(t *testing.T) {
 	withData := func(conf string) volumeFiles { return volumeFiles{"rows": "seed", "conf": conf} }
+	certificate, _, err := cert.GenerateSelfSignedCertKey("10.0.0.12", nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, tt := range []struct {
 		name          string
 		saved, ofInit volumeFiles
@@ -53,6 +59,7 @@ func TestAVolumeComesBackWhole(t *testing.T) {
 			want:   agentapi.Restored, wantConf: "ip-10-0-0-12 ip_10_0_0_12 12.0.0.10.in-addr.arpa 0x0a00000c fd00--c",
 		},
 		{name: "data in the file with the address", saved: withData("10-0-0-1 joined"), ofInit: volumeFiles{"conf": "10-0-0-12"}, want: agentapi.Stale},
+		{name: "a certificate for the address", saved: withData("old"), ofInit: volumeFiles{"conf": string(certificate)}, want: agentapi.Stale},
 		{name: "a longer address", saved: withData("old"), ofInit: volumeFiles{"conf": "peer 10.0.0.121"}, want: agentapi.Replaced},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
