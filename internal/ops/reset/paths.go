@@ -28,6 +28,10 @@ var harmless = []func(difference) bool{
 	// Kubernetes only reads these. To a watcher, their removal is an ordinary deletion.
 	isAdded(configMaps, secrets, "serviceaccounts/", roles, roleBindings, clusterRoles, clusterRoleBindings),
 	isAdded(crds),
+	// The API server registers this for a CRD's group, and removes it with the CRD.
+	func(d difference) bool {
+		return isAdded(apiServices)(d) && d.live.text("spec", "service", "name") == ""
+	},
 	func(d difference) bool { return d.saved == nil && d.live.isCustom() },
 	// A namespace is deleted before its content, so the API refuses to create that content again.
 	isAdded(namespaces),

@@ -28,19 +28,21 @@ func TestOnlyListedChangesTakeTheLivePath(t *testing.T) {
 		changes objects
 		want    resetPath
 	}{
-		"nothing":                 {nil, livePath},
-		"an Event":                {objects{"events/ns/e": "{}"}, livePath},
-		"new data":                {objects{"namespaces/n": "{}", "secrets/n/s": "{}", crds + "x": "{}", "example.com/x/n/x": "{}"}, livePath},
-		"a status that follows":   {objects{"deployments/ns/d": manifest("Deployment", "d", "", "status: {replicas: 2}")}, livePath},
-		"a quota's count":         {objects{"resourcequotas/ns/q": manifest("ResourceQuota", "q", "", "status: {used: {secrets: '3'}}")}, restartPath},
-		"a new autoscaler":        {objects{"horizontalpodautoscalers/ns/h": "{}"}, restartPath},
-		"a kind of the future":    {objects{"gizmos/ns/g": "{}"}, restartPath},
-		"a changed ConfigMap":     {objects{"configmaps/ns/c": manifest("ConfigMap", "c", "", "data: {a: b}")}, restartPath},
-		"a deleted pod":           {objects{"pods/ns/p": ""}, restartPath},
-		"a deleted owner":         {objects{"deployments/ns/d": ""}, restartPath},
-		"a terminating namespace": {objects{"namespaces/ns": manifest("Namespace", "ns", "uid: ns, "+terminating, "")}, hardPath},
-		"a deleted CRD":           {objects{crds + "w": ""}, hardPath},
-		"a deleted Service":       {objects{services + "ns/s": ""}, hardPath},
+		"nothing":                  {nil, livePath},
+		"an Event":                 {objects{"events/ns/e": "{}"}, livePath},
+		"new data":                 {objects{"namespaces/n": "{}", "secrets/n/s": "{}", crds + "x": "{}", "example.com/x/n/x": "{}"}, livePath},
+		"a new group's APIService": {objects{apiServices + "x": "{spec: {group: x}}"}, livePath},
+		"an aggregated API":        {objects{apiServices + "x": "{spec: {service: {name: s}}}"}, restartPath},
+		"a status that follows":    {objects{"deployments/ns/d": manifest("Deployment", "d", "", "status: {replicas: 2}")}, livePath},
+		"a quota's count":          {objects{"resourcequotas/ns/q": manifest("ResourceQuota", "q", "", "status: {used: {secrets: '3'}}")}, restartPath},
+		"a new autoscaler":         {objects{"horizontalpodautoscalers/ns/h": "{}"}, restartPath},
+		"a kind of the future":     {objects{"gizmos/ns/g": "{}"}, restartPath},
+		"a changed ConfigMap":      {objects{"configmaps/ns/c": manifest("ConfigMap", "c", "", "data: {a: b}")}, restartPath},
+		"a deleted pod":            {objects{"pods/ns/p": ""}, restartPath},
+		"a deleted owner":          {objects{"deployments/ns/d": ""}, restartPath},
+		"a terminating namespace":  {objects{"namespaces/ns": manifest("Namespace", "ns", "uid: ns, "+terminating, "")}, hardPath},
+		"a deleted CRD":            {objects{crds + "w": ""}, hardPath},
+		"a deleted Service":        {objects{services + "ns/s": ""}, hardPath},
 	} {
 		if got := newWorld(t, saved, test.changes).extend(); got.path != test.want {
 			t.Errorf("%s takes the %s path (%s), want %s", name, got.path, got.reason, test.want)
