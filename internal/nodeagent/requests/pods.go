@@ -127,18 +127,21 @@ func (c podControl) forget(ctx context.Context, r agentapi.Forget) error {
 	if err := c.discard(ctx, late); err != nil {
 		return err
 	}
-	if r.BackOff {
+	if r.RestartKubelet {
 		if err := c.restartKubelet(ctx); err != nil {
 			return err
 		}
 	}
-	if !await(ctx, cleanupTimeout, func() bool { return !c.exists(bait) && !slices.ContainsFunc(r.Pods, c.isRemembered) }) {
-		return errors.New("the kubelet did not clean up its pods within a minute")
+	if !r.RestartKubelet || r.HasPlugins || slices.ContainsFunc(r.Pods, c.hasVolumes) {
+		if err := c.awaitCleanup(ctx, r.Pods); err != nil {
+			return err
+		}
 	}
 	// It may still be sending the final statuses, which would mark the restarted pods as failed.
-	if !r.BackOff && !wait.For(ctx, time.Duration(len(c.suspended()))*statusWriteTime) {
+	if !r.RestartKubelet && !wait.For(ctx, time.Duration(len(c.suspended()))*statusWriteTime) {
 		return context.Cause(ctx)
 	}
+
 	c.limitPIDs(r.Pods, "max")
 	for _, pod := range r.Pods {
 		// The kubelet would take the restart count from the names of the logs.
@@ -147,6 +150,18 @@ func (c podControl) forget(ctx context.Context, r agentapi.Forget) error {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+func (c podControl) hasVolumes(pod types.UID) bool {
+	return len(c.glob(agentapi.PodsDir+"/"+string(pod)+"/volumes/*/*")) > 0
+}
+
+// awaitCleanup waits for the kubelet's next housekeeping.
+func (c podControl) awaitCleanup(ctx context.Context, pods []types.UID) error {
+	if !await(ctx, cleanupTimeout, func() bool { return !c.exists(bait) && !slices.ContainsFunc(pods, c.isRemembered) }) {
+		return errors.New("the kubelet did not clean up its pods within a minute")
 	}
 	return nil
 }

@@ -67,10 +67,23 @@ func TestASuspendedPodHasNoExitUntilItIsKilled(t *testing.T) {
 func TestForgetRestartsTheKubeletAndWaitsForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newFakeNode(t)
-		reply := n.Handle(t.Context(), agentapi.Request{agentapi.StepForget.With(agentapi.Forget{BackOff: true}), agentapi.StepClearHistory})
+		reply := n.Handle(t.Context(), agentapi.Request{agentapi.StepForget.With(agentapi.Forget{RestartKubelet: true, HasPlugins: true}), agentapi.StepClearHistory})
 		expect(t, "commands", n.commands, []string{"restart kubelet"})
 		expect(t, "error", reply.Error, "the kubelet did not clean up its pods within a minute")
 		expect(t, "a later operation ran", n.exists(history.Dir), false)
+	})
+}
+
+func TestForgetWaitsForANewKubeletOnlyIfAVolumeIsLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNode(t)
+		n.must(podControl{n.Node}.mark([]types.UID{podA, podB}, discarded))
+		n.write(agentapi.EmptyDir(podB, "data")+"/rows", "")
+
+		n.do(agentapi.StepForget.With(agentapi.Forget{Pods: []types.UID{podA}, RestartKubelet: true}))
+		reply := n.Handle(t.Context(), agentapi.Request{agentapi.StepForget.With(agentapi.Forget{Pods: []types.UID{podB}, RestartKubelet: true})})
+
+		expect(t, "error", reply.Error, "the kubelet did not clean up its pods within a minute")
 	})
 }
 

@@ -14,12 +14,12 @@
 // no files. If that does not help, the reset fails and names the controller, which usually runs outside the
 // cluster. The next reset completes an interrupted one.
 //
-// The kubelet would replace a killed controller manager at once, and back off the next time. A reset
-// therefore suspends it, and later removes its container while the kubelet is suspended, so that the kubelet
-// never sees it exit. Pods are suspended too, and killed only after the objects are restored. A PID limit
-// would not keep a killed pod down, because systemd lifts it on cgroup v2. Only a restart makes the kubelet
-// forget a back-off, so a reset restarts it after a crash. To keep its UID, a pod is parked: it has no node
-// until the kubelet has forgotten it. A killed reset leaves these states behind, and the next one recognizes
+// The kubelet would replace a killed controller manager at once, and back off the next time. A reset therefore
+// suspends it, and later removes its container while the kubelet is suspended, so that the kubelet never sees it
+// exit. Pods are suspended too, and killed only after the objects are restored. A PID limit would not keep a
+// killed pod down, because systemd lifts it on cgroup v2. Only a restart makes the kubelet forget a back-off, so a
+// reset restarts it after a crash, and also if that is merely faster. To keep its UID, a pod is parked: it has no
+// node until the kubelet has forgotten it. A killed reset leaves these states behind, and the next one recognizes
 // them.
 //
 // A restarted pod gets its "emptyDir" data after its init containers. Until then, a file in place of each

@@ -2,12 +2,14 @@ package reset
 
 import (
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/spec/kubeversion"
 )
 
 // This file decides what a reset stops and starts again. Nothing in it has side effects.
@@ -152,6 +154,36 @@ func (g goal) toKill(node string, seen *observation, p plan) []types.UID {
 	// A pod may have started since the node was inspected.
 	all := sets.New(slices.Concat(seen.nodes[node].Pods, g.podsOn(node, seen.live), uidsOn(node, restarted))...)
 	return sets.List(all.Difference(keep))
+}
+
+// restartsKubelet reports whether a node gets a new kubelet before its pods start again. The old one would remember
+// their crashes, and withhold their statuses for up to ten seconds, because their UIDs stay. Before v1.35, a new one
+// marks the other pods as not ready. It also ends their streams, so RestartNone avoids it.
+func (g goal) restartsKubelet(node, kubernetes string, p plan) bool {
+	if slices.Contains(p.backsOff, node) {
+		return true
+	}
+	minor, _, _ := kubeversion.Parse(kubernetes)
+	hasPods := slices.ContainsFunc(g.saved.restarted(p), func(pod *corev1.Pod) bool { return pod.Spec.NodeName == node })
+	return hasPods && minor >= 35 && p.policy != RestartNone && !g.saved.needsPlugins(node, p)
+}
+
+// needsPlugins reports whether a restarted pod may need a CSI driver or a device plugin. The kubelet rejects a pod
+// whose device plugin has not registered yet.
+func (b *baseline) needsPlugins(node string, p plan) bool {
+	for _, pod := range b.restarted(p) {
+		if pod.Spec.NodeName != node {
+			continue
+		}
+		for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+			for name := range c.Resources.Limits {
+				if strings.Contains(string(name), "/") {
+					return true
+				}
+			}
+		}
+	}
+	return len(b.under(csiDrivers)) > 0
 }
 
 // waves returns the restarted pods in the order in which they start again. Volumes are restored before

@@ -87,3 +87,32 @@ func TestAnOlderCheckpointKeepsAPodThatMayPublishItsFiles(t *testing.T) {
 		})
 	}
 }
+
+func TestAKubeletRestartsOnlyIfThatIsHarmlessOrNeeded(t *testing.T) {
+	const device = "containers: [{resources: {limits: {example.com/gpu: '1'}}}]"
+	for _, tt := range []struct {
+		name, kubernetes, spec string
+		others                 objects
+		plan                   plan
+		want                   bool
+	}{
+		{name: "an ordinary pod", kubernetes: "v1.35.0", want: true},
+		{name: "an older kubelet", kubernetes: "v1.34.9"},
+		{name: "an older kubelet that saw a crash", kubernetes: "v1.34.9", plan: plan{backsOff: []string{"a"}}, want: true},
+		{name: "no restarts", kubernetes: "v1.35.0", plan: plan{policy: RestartNone}},
+		{name: "a device", kubernetes: "v1.35.0", spec: device},
+		{name: "a CSI driver", kubernetes: "v1.35.0", others: objects{csiDrivers + "d": "{}"}},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			w := newWorld(t, tt.others.with(objects{pods + "ns/p": podOnA("p", tt.spec)}), nil)
+			tt.plan.restarts = keysOf("p")
+
+			if got := w.goal.restartsKubelet("a", tt.kubernetes, tt.plan); got != tt.want {
+				t.Errorf("got %t, want %t", got, tt.want)
+			}
+			if w.goal.restartsKubelet("b", tt.kubernetes, tt.plan) {
+				t.Error("the kubelet of another node restarts")
+			}
+		})
+	}
+}

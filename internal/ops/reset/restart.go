@@ -42,9 +42,13 @@ func (r *reset) restartPods(ctx context.Context, p plan) error {
 				request = append(request, agentapi.StepKill.With(suspended))
 			}
 			hasNewKubelet := p.path == hardPath && cluster.IsControlPlane(n.Node)
-			backOff := i == 0 && slices.Contains(p.backsOff, n.Name) && !hasNewKubelet
-			if pods := uidsOn(n.Name, wave); len(pods) > 0 || backOff {
-				request = append(request, agentapi.StepForget.With(agentapi.Forget{Pods: pods, BackOff: backOff}))
+			forget := agentapi.Forget{
+				Pods:           uidsOn(n.Name, wave),
+				RestartKubelet: i == 0 && !hasNewKubelet && r.goal.restartsKubelet(n.Name, r.target.kubernetes, p),
+				HasPlugins:     r.goal.saved.needsPlugins(n.Name, p),
+			}
+			if len(forget.Pods) > 0 || forget.RestartKubelet {
+				request = append(request, agentapi.StepForget.With(forget))
 			}
 			if seeds := r.seeding.begin(r.goal, n.Name, r.seen, wave); len(seeds) > 0 {
 				request = append(request, agentapi.StepHold.With(seeds))

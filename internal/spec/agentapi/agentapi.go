@@ -54,8 +54,10 @@ type Suspend struct {
 // Forget waits until the kubelet would treat killed pods as new ones.
 type Forget struct {
 	Pods []types.UID
-	// BackOff restarts the kubelet, because nothing else makes it forget a container's crashes.
-	BackOff bool
+	// RestartKubelet makes it forget the pods' crashes and statuses too.
+	RestartKubelet bool
+	// HasPlugins gives device plugins and CSI drivers time to register with a restarted kubelet.
+	HasPlugins bool
 }
 
 // Release waits until the kubelet has cleaned up after killed pods, and removes volume directories.
