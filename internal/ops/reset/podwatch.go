@@ -39,8 +39,8 @@ type podWatch struct {
 	goal  goal
 	plan  plan
 	began time.Time
-	// seeded holds the pods that get saved emptyDir data.
-	seeded sets.Set[types.UID]
+	// seeded holds the pods that get saved emptyDir data, and late those of them that have started without it.
+	seeded, late sets.Set[types.UID]
 	// keptReady is the last time at which the pods that kept running were ready, or had reason not to be.
 	keptReady time.Time
 	// sawExit is true if a restarted container has exited. Without a readiness probe, one that keeps crashing
@@ -67,6 +67,8 @@ func (w *podWatch) next(seen *observation) (string, error) {
 		now, n := as[corev1.Pod](live), seen.nodes[saved.Spec.NodeName]
 		switch {
 		case w.seeded.Has(saved.UID) && w.goal.runsOtherBuild(saved, n): // it has pulled one since it got its data
+			again.Insert(live.key)
+		case w.late.Has(saved.UID) && !w.plan.revived.Has(live.key):
 			again.Insert(live.key)
 		case wasCrashing(saved) || hasFinished(now):
 		case slices.ContainsFunc(statusesOf(now), isCrashing):

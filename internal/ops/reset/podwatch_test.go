@@ -125,3 +125,17 @@ func TestANewPodMustWorkWithALoadedImage(t *testing.T) {
 		t.Errorf("without a new image: got %v, want no error", err)
 	}
 }
+
+func TestAPodThatStartedWithoutItsDataStartsOnceMore(t *testing.T) {
+	w, n := application(t)
+	w.seen.nodes["a"] = *n
+	seeds := seeding{"db": {outcomes: map[string]agentapi.Outcome{scratchDir: agentapi.TooLate}}}
+	for revived, want := range map[string]string{"client": "pod ns/db has failed during the reset", "db": "<nil>"} {
+		watch := newPodWatch(w.goal, plan{restarts: keysOf("db"), revived: keysOf(revived)}, w.seen.at)
+		watch.late = seeds.late()
+
+		if _, err := watch.next(w.seen); fmt.Sprint(err) != want {
+			t.Errorf("after a second start of %s: got %v, want %s", revived, err, want)
+		}
+	}
+}

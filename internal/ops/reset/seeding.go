@@ -50,6 +50,20 @@ func (s seeding) begin(g goal, node string, seen *observation, restarted []*core
 
 func (s seeding) pods() sets.Set[types.UID] { return sets.KeySet(s) }
 
+// late returns the pods that have started before their data was back. The kubelet's garbage collection can remove
+// what holds them.
+func (s seeding) late() sets.Set[types.UID] {
+	late := sets.New[types.UID]()
+	for pod, seed := range s {
+		for _, outcome := range seed.outcomes {
+			if outcome == agentapi.TooLate {
+				late.Insert(pod)
+			}
+		}
+	}
+	return late
+}
+
 // waitsFor describes a pod that does not have its data yet, or returns "".
 func (s seeding) waitsFor() string {
 	for _, seed := range s {

@@ -191,6 +191,7 @@ func (r *reset) awaitEqual(ctx context.Context, step status.Step) error {
 		if err := r.lookAndSeed(ctx, view{Inspect: agentapi.Inspect{PortsOf: v.pods.unprobed()}}); err != nil {
 			return fmt.Errorf("waiting for %s: %w", why, err)
 		}
+		v.pods.late = r.seeding.late()
 		var err error
 		why, err = v.next(r.seen)
 		if err != nil {
