@@ -211,7 +211,10 @@ func (f fileRecord) compare(ctx context.Context, r agentapi.CompareFiles, list f
 	return xslices.Filter(changes, func(change agentapi.FileChange) bool { return change.Count > 0 })
 }
 
-func (c *containerFiles) isBusy(name string) bool { return slices.Contains(c.Busy, name) }
+// ignores also covers scratch files, because an older record may list some.
+func (c *containerFiles) ignores(name string) bool {
+	return slices.Contains(c.Busy, name) || scratchPath.MatchString(name)
+}
 
 // lost returns the saved files that a restarted container does not write again.
 func (c *containerFiles) lost(ctx context.Context, list fileLister) []string {
@@ -236,13 +239,13 @@ func (c *containerFiles) changed(ctx context.Context, list fileLister) (paths []
 	}
 	// A reset during the test may have lost saved files, and recorded that state as Started.
 	paths = xslices.Distinct(slices.Concat(c.Started.differences(first), c.lacking(first)))
-	paths = slices.DeleteFunc(paths, c.isBusy)
+	paths = slices.DeleteFunc(paths, c.ignores)
 
 	now := first
 	for deadline := time.Now().Add(watchTime); len(paths) > 0 && time.Now().Before(deadline) && wait.For(ctx, watchInterval); {
 		now = list(c)
 		c.noteBusy(paths, first, now)
-		paths = slices.DeleteFunc(paths, c.isBusy)
+		paths = slices.DeleteFunc(paths, c.ignores)
 	}
 	return paths, !slices.ContainsFunc(paths, func(name string) bool { return now[name] == first[name] })
 }
@@ -270,6 +273,6 @@ func (c *containerFiles) lacking(now digests) []string {
 	return slices.DeleteFunc(c.Saved.missingIn(now), func(name string) bool {
 		_, isStartup := slices.BinarySearch(c.Startup, name)
 		size, exists := largest[numbers.ReplaceAllString(name, "0")]
-		return c.isBusy(name) || isStartup && exists && 4*size >= 3*c.Saved.size(name)
+		return c.ignores(name) || isStartup && exists && 4*size >= 3*c.Saved.size(name)
 	})
 }

@@ -35,7 +35,7 @@ func TestOnlyDataOutsideVolumesIsListed(t *testing.T) {
 				"4 2 8:1 " + volume + "/_data/lib/kubelet/pods/p/volumes/v /declared/mounted rw - ext4 /dev/a rw",
 			}, "\n"))
 			for _, file := range []string{
-				"/tmp/rows", "/etc/catalog", "/etc/hosts", "/run/state", "/var/cache/nginx/page", "/app/__pycache__/a.pyc",
+				"/tmp/rows", "/etc/catalog", "/etc/hosts", "/etc/mtab", "/run/state", "/var/cache/nginx/page", "/app/__pycache__/a.pyc",
 				"/tmp/hsperfdata_root/1", "/tmp/server.pid", "/tmp/log", "/srv/access_log", "/srv/logs/today", "/srv/app.log.1",
 			} {
 				n.write(c.storedIn+file, "text")
@@ -140,6 +140,11 @@ func TestAFileFromTheStartIsBackIfItIsWrittenAgain(t *testing.T) {
 			expect(t, "is lost", len(c.lacking(tt.now)) > 0, tt.wantLost)
 		})
 	}
+}
+
+func TestTheLinkThatCRIOAddsIsNotLostInASwap(t *testing.T) {
+	c := containerFiles{Saved: digests{"/etc/mtab": "link /proc/mounts"}}
+	expect(t, "lost files", c.lacking(digests{}), nil)
 }
 
 func TestARestartProvesWhetherFilesComeBack(t *testing.T) {

@@ -10,9 +10,10 @@ import (
 // This file tells an application's data from the files that it writes merely because it runs.
 
 var (
-	// scratchPath matches run-time state, caches and locks, by their path in a container.
+	// scratchPath matches run-time state, caches and locks, by their path in a container. CRI-O adds /etc/mtab
+	// to every container.
 	scratchPath = regexp.MustCompile(
-		`^/(run|var/(run|lock|log|cache))/|/(\.cache|__pycache__|hsperfdata_[^/]*)/|\.(pid|lock)$`)
+		`^/(run|var/(run|lock|log|cache))/|/(\.cache|__pycache__|hsperfdata_[^/]*)/|\.(pid|lock)$|^/etc/mtab$`)
 	// logPath matches names such as "log", "logs/today", "access_log" and "app.log.1".
 	logPath = regexp.MustCompile(`[/._-]logs?($|[/.])`)
 )
