@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/ops/cleanup"
@@ -228,7 +227,7 @@ func ptrIfSet[T comparable](v T) *T {
 
 // Open returns a handle to an existing cluster, or [ErrNotFound] if the cluster does not exist.
 func (e *Engine) Open(ctx context.Context, name string) (*Cluster, error) {
-	infos, err := cluster.Nodes(ctx, e.env.Provider, name)
+	infos, err := cluster.Nodes(ctx, e.env, name)
 	if err != nil {
 		return nil, markNotFound(err)
 	}
@@ -283,7 +282,7 @@ func (c *Cluster) Delete(ctx context.Context) error { return c.engine.Delete(ctx
 
 // Kubeconfig returns an admin kubeconfig for reaching the cluster from the host.
 func (c *Cluster) Kubeconfig(ctx context.Context) ([]byte, error) {
-	conf, err := apiaccess.Kubeconfig(ctx, c.engine.env, c.name, false)
+	conf, err := cluster.Kubeconfig(ctx, c.engine.env, c.name, false)
 	return conf, markNotFound(err)
 }
 

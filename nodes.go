@@ -50,7 +50,7 @@ type Node struct {
 
 // Nodes returns the cluster's nodes, including the load balancer, sorted by name.
 func (c *Cluster) Nodes(ctx context.Context) ([]Node, error) {
-	infos, err := cluster.LiveNodes(ctx, c.engine.env.Provider, c.name)
+	infos, err := cluster.LiveNodes(ctx, c.engine.env, c.name)
 	if err != nil {
 		return nil, markNotFound(err)
 	}
@@ -124,7 +124,7 @@ func (c *Cluster) run(ctx context.Context, verb lifecycle.Verb, force bool, node
 // a non-zero status, the error includes its standard error.
 func (c *Cluster) Exec(ctx context.Context, node string, command ...string) (string, error) {
 	var out bytes.Buffer
-	err := cluster.Exec(ctx, c.engine.env.Provider, c.name, node, provider.Command{Args: command, Stdout: &out})
+	err := cluster.Exec(ctx, c.engine.env, c.name, node, provider.Command{Args: command, Stdout: &out})
 	return out.String(), markNotFound(err)
 }
 

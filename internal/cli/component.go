@@ -145,7 +145,7 @@ func runComponentInstall(ctx context.Context, a *app, opts *componentOptions, so
 	}
 	opts.build.Arch = host.Arch
 	if slices.ContainsFunc(sources, component.Source.IsPackage) {
-		if opts.build.Kubernetes, err = cluster.KubernetesVersion(ctx, env.Provider, opts.Cluster); err != nil {
+		if opts.build.Kubernetes, err = cluster.KubernetesVersion(ctx, env, opts.Cluster); err != nil {
 			return err
 		}
 	}

@@ -95,7 +95,7 @@ func deleteClusters(ctx context.Context, a *app, env *cluster.Env, opts *deleteO
 		done(err)
 		return names, err
 	}
-	names, err := cluster.Names(ctx, env.Provider)
+	names, err := cluster.Names(ctx, env)
 	if err != nil {
 		return nil, err
 	}

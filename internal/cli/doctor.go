@@ -70,7 +70,7 @@ func certChecks(ctx context.Context, a *app) (checks []doctor.Check) {
 	if err != nil {
 		return nil
 	}
-	expiries, _ := certexpiry.All(ctx, env.Provider)
+	expiries, _ := certexpiry.All(ctx, env)
 	for _, e := range expiries {
 		if e.Soon() {
 			checks = append(checks, doctor.Check{Name: "certificates", Level: doctor.Warn, Value: e.String(), Advice: e.Advice()})

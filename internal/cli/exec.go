@@ -56,7 +56,7 @@ func execIn(ctx context.Context, a *app, env *cluster.Env, clusterName, node str
 		}
 		defer restore()
 	}
-	err := cluster.Exec(ctx, env.Provider, clusterName, node, process)
+	err := cluster.Exec(ctx, env, clusterName, node, process)
 	if exit, ok := errors.AsType[*provider.ExecError](err); ok && exit.Code != 0 && ctx.Err() == nil {
 		return command.ExitStatus(exit.Code)
 	}

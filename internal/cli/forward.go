@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster"
 )
 
 const forwardLong = `Forward the local port in a cluster's kubeconfig to its API server, until the cluster is deleted or
@@ -15,7 +15,7 @@ keep it in a terminal or a service, or with -v to debug it.`
 func newForwardCmd(a *app) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
-		Use:    apiaccess.ForwardVerb,
+		Use:    cluster.ForwardVerb,
 		Short:  "Forward a local port to the API server of a cluster in a host cluster or on an SSH host",
 		Long:   forwardLong,
 		Hidden: true,
@@ -24,7 +24,7 @@ func newForwardCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return apiaccess.Forward(cmd.Context(), env, name)
+			return cluster.Forward(cmd.Context(), env, name)
 		},
 	}
 	a.AddClusterArg(cmd, &name)

@@ -88,7 +88,7 @@ type nodeStatus struct {
 }
 
 func listNodes(ctx context.Context, env *cluster.Env, name string) ([]nodeStatus, error) {
-	infos, err := cluster.LiveNodes(ctx, env.Provider, name)
+	infos, err := cluster.LiveNodes(ctx, env, name)
 	faults := command.FaultsByNode(ctx, env, name)
 	var nodes []nodeStatus
 	for _, n := range infos {

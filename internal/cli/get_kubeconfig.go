@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle/certs"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 )
@@ -84,7 +84,7 @@ func runGetKubeconfig(ctx context.Context, a *app, opts *kubeconfigOptions, asUs
 	if asUser {
 		conf, err = certs.UserKubeconfig(ctx, env, opts.user)
 	} else {
-		conf, err = apiaccess.Kubeconfig(ctx, env, opts.user.Cluster, opts.user.Internal)
+		conf, err = cluster.Kubeconfig(ctx, env, opts.user.Cluster, opts.user.Internal)
 	}
 	if err != nil {
 		return err

@@ -82,7 +82,7 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 	if err := a.CheckState(ctx, name); err != nil {
 		return err
 	}
-	version, err := cluster.KubernetesVersion(ctx, env.Provider, name)
+	version, err := cluster.KubernetesVersion(ctx, env, name)
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func runKubectl(ctx context.Context, a *app, opts *kubectlOptions) error {
 			return runHostKubectl(ctx, a, env, name, host.path, opts.args)
 		}
 	}
-	node, err := cluster.ControlPlane(ctx, env.Provider, name)
+	node, err := cluster.ControlPlane(ctx, env, name)
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func kubectlCluster(ctx context.Context, a *app, opts *kubectlOptions) (*cluster
 	}
 	name := opts.cluster
 	if wanted := clusterFlag(opts.args); name == "" && wanted != "" {
-		names, err := cluster.Names(ctx, env.Provider)
+		names, err := cluster.Names(ctx, env)
 		if err != nil {
 			return nil, "", err
 		}
@@ -170,16 +170,16 @@ func isKubectl(f *os.File) bool {
 
 // copyKubectl copies kubectl out of a node.
 func copyKubectl(ctx context.Context, env *cluster.Env, name string, w io.Writer) error {
-	node, err := cluster.ControlPlane(ctx, env.Provider, name)
+	node, err := cluster.ControlPlane(ctx, env, name)
 	if err != nil {
 		return err
 	}
-	return cluster.Exec(ctx, env.Provider, name, node, provider.Command{Args: []string{"sh", "-c", `exec cat "$(command -v kubectl)"`}, Stdout: w})
+	return cluster.Exec(ctx, env, name, node, provider.Command{Args: []string{"sh", "-c", `exec cat "$(command -v kubectl)"`}, Stdout: w})
 }
 
 // downloadKubectl downloads kubectl, for hosts that cannot run the nodes' binaries.
 func downloadKubectl(ctx context.Context, env *cluster.Env, name string, w io.Writer) error {
-	version, err := cluster.KubernetesVersion(ctx, env.Provider, name)
+	version, err := cluster.KubernetesVersion(ctx, env, name)
 	if err != nil {
 		return err
 	}

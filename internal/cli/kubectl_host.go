@@ -18,7 +18,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 )
 
@@ -57,7 +56,7 @@ func sameMinor(a, b string) bool {
 // runHostKubectl runs the host's kubectl with a temporary kubeconfig, so that it uses this cluster
 // regardless of the current context.
 func runHostKubectl(ctx context.Context, a *app, env *cluster.Env, name, path string, args []string) error {
-	conf, err := apiaccess.Kubeconfig(ctx, env, name, false)
+	conf, err := cluster.Kubeconfig(ctx, env, name, false)
 	if err != nil {
 		return err
 	}

@@ -70,7 +70,7 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 	if err != nil {
 		return err
 	}
-	machines, err := cluster.Nodes(ctx, env.Provider, opts.Cluster)
+	machines, err := cluster.Nodes(ctx, env, opts.Cluster)
 	if err != nil {
 		return err
 	}

@@ -310,7 +310,7 @@ func issue(template *x509.Certificate, public any) []byte {
 // sendRequest implements "sim api".
 func (s *simulation) sendRequest(dir string, args []string, out io.Writer) error {
 	machines := s.containers(provider.Selector{nodespec.LabelCluster: args[0]})
-	i := slices.IndexFunc(machines, cluster.IsControlPlane)
+	i := slices.IndexFunc(machines, func(n provider.Node) bool { return cluster.Node{Node: n}.IsControlPlane() })
 	if i < 0 {
 		return fmt.Errorf("cluster %q has no control plane", args[0])
 	}

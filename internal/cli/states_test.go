@@ -149,7 +149,7 @@ func TestEveryCommandInEveryState(t *testing.T) {
 		for _, state := range clusterstate.States {
 			t.Run(path+"/"+string(state), func(t *testing.T) {
 				p := inState(t, state)
-				refusal := clusterstate.Check(t.Context(), clustertest.Env(t, p).Provider, "c", nil)
+				refusal := clusterstate.Check(t.Context(), clustertest.Env(t, p), "c", nil)
 				args := strings.Fields(path + " --cluster c " + arguments[path])
 				code, stderr, canceled := runUntilChange(t, p, args)
 				refused := refusal != nil && strings.Contains(stderr, "error: "+refusal.Error()+"\n")

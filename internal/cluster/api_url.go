@@ -20,17 +20,17 @@ var errNoAPIPort = errors.New("the container that publishes the API server port 
 // APIPort returns the machine that publishes the API server port on the host, and that port. This is
 // usually the load balancer. A cluster with kind's naming scheme and a single control plane
 // publishes the port on the control plane instead.
-func APIPort(nodes []provider.Node) (provider.Node, provider.Port, error) {
+func APIPort(nodes []Node) (Node, provider.Port, error) {
 	for _, role := range []nodespec.Role{nodespec.RoleLoadBalancer, nodespec.RoleControlPlane} {
 		for _, n := range nodes {
 			for _, p := range n.Ports {
-				if hasRole(n, role) && (p.NodePort == nodespec.APIPort || p.NodePort == nodespec.APIServerPort) {
+				if n.hasRole(role) && (p.NodePort == nodespec.APIPort || p.NodePort == nodespec.APIServerPort) {
 					return n, ownForward(n, p), nil
 				}
 			}
 		}
 	}
-	return provider.Node{}, provider.Port{}, errNoAPIPort
+	return Node{}, provider.Port{}, errNoAPIPort
 }
 
 // The ports for ownForward are below those that systems give to outgoing connections.
@@ -38,7 +38,7 @@ const firstForwardPort, forwardPorts = 20000, 12000
 
 // ownForward gives each PID namespace its own port for the forward to a pool's cluster in a host
 // cluster. CI jobs that share a network would otherwise use a forward that ends with another job.
-func ownForward(balancer provider.Node, port provider.Port) provider.Port {
+func ownForward(balancer Node, port provider.Port) provider.Port {
 	if balancer.Service == "" || !naming.IsPooled(balancer.Labels[nodespec.LabelCluster]) {
 		return port
 	}
@@ -51,14 +51,14 @@ func ownForward(balancer provider.Node, port provider.Port) provider.Port {
 }
 
 // PublishesAPI reports whether n is the machine that publishes the cluster's API port on the host.
-func PublishesAPI(n provider.Node, machines []provider.Node) bool {
+func PublishesAPI(n Node, machines []Node) bool {
 	at, _, err := APIPort(machines)
 	return err == nil && at.Name == n.Name
 }
 
 // ServerOf returns the URL at which this process can reach the API server. The URL uses the
 // published host port, or the internal address if this process runs on the cluster's network.
-func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
+func ServerOf(nodes []Node, from provider.Access) (string, error) {
 	if from.Machine != "" || from.Inside {
 		return InternalServer(nodes)
 	}
@@ -74,9 +74,9 @@ func ServerOf(nodes []provider.Node, from provider.Access) (string, error) {
 
 // InternalServer returns the API server URL for containers on the cluster's network. It prefers the
 // virtual IP, if the cluster has one.
-func InternalServer(nodes []provider.Node) (string, error) {
+func InternalServer(nodes []Node) (string, error) {
 	for _, n := range nodes {
-		f, _ := FactsOf([]provider.Node{n}) // try each one: the load balancer's label has no subnets
+		f, _ := FactsOf([]Node{n}) // try each one: the load balancer's label has no subnets
 		if addr := f.VirtualAddr(); addr.IsValid() {
 			return urlOf(addr.String(), nodespec.APIServerPort), nil
 		}

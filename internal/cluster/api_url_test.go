@@ -23,10 +23,10 @@ func TestOnlyAPooledClusterOfAnotherJobGetsItsOwnForward(t *testing.T) {
 		{"pool-ci-1", other.String(), "", false},
 		{"dev", other.String(), "api", false},
 	} {
-		_, port, err := cluster.APIPort([]provider.Node{{
+		_, port, err := cluster.APIPort([]cluster.Node{{Node: provider.Node{
 			Service: test.service, Ports: []provider.Port{{NodePort: nodespec.APIPort, HostPort: recorded}},
 			Labels: map[string]string{nodespec.LabelCluster: test.name, nodespec.LabelCreator: test.creator, nodespec.LabelRole: string(nodespec.RoleLoadBalancer)},
-		}})
+		}}})
 		if own := port.HostPort != recorded; err != nil || own != test.own {
 			t.Errorf("%+v: port %d, error %v", test, port.HostPort, err)
 		}

@@ -1,6 +1,5 @@
-// Package cluster finds, inspects and locks clusters. It also defines Env, the environment that
-// operations such as create, upgrade and delete run in. All access to nodes goes through a
-// provider.Provider.
+// Package cluster has the values that operations work with: a Cluster, which a command opens once, its
+// Nodes, and the Env that they exist in. All access to nodes goes through a provider.Provider.
 //
 // A "machine" is a container or pod that belongs to a cluster, usually a Kubernetes node or the
 // load balancer. A cluster's state is stored in labels and in files inside its nodes, never in a
@@ -8,153 +7,135 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
-	"net/http"
-	"os"
-	"os/exec"
 	"slices"
-	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 
-	"github.com/kluster-project/kluster/internal/base/host"
-	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/spec/naming"
-	"github.com/kluster-project/kluster/provider"
+	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
-// Env holds the provider and the settings that all cluster operations share.
-type Env struct {
-	Provider   provider.Provider
-	Reporter   status.Reporter
-	CacheDir   string
-	Binary     string
-	Clients    func(conf []byte) (kubernetes.Interface, dynamic.Interface, error)
-	Repository string                           // see Options
-	LookupEnv  func(name string) (string, bool) // see Options
-	Readyz     func(ctx context.Context, client *http.Client, server string) error
+// Cluster is an existing cluster.
+type Cluster struct {
+	*Env
+	Name string
+	// Machines has the nodes and the load balancer, sorted by name, as Open or Refresh has found them.
+	Machines []Node
+	// Client and Dynamic are nil until Connect.
+	Client  kubernetes.Interface
+	Dynamic dynamic.Interface
 }
 
-// Options configures an Env.
-type Options struct {
-	// Reporter receives the progress of long operations.
-	Reporter status.Reporter
-	// CacheDir holds built components and the logs of failed cluster creations.
-	CacheDir string
-	// Images is the repository of published node images, such as "ghcr.io/kluster-project/node".
-	// Empty means none.
-	Images string
-	// Binary is the path of the kluster binary, used to start background processes. If it is empty,
-	// faults that are undone by such a process are unavailable.
-	Binary string
-	// LookupEnv reads the environment variables that configure downloads. If it is nil, nothing is
-	// downloaded from upstream.
-	LookupEnv func(name string) (string, bool)
-}
-
-// New returns an Env for the clusters of provider p.
-func New(p provider.Provider, o Options) *Env {
-	return &Env{Provider: p, Reporter: o.Reporter, CacheDir: o.CacheDir, Binary: o.Binary, Repository: o.Images, LookupEnv: o.LookupEnv, Clients: clientsOf, Readyz: readyz}
-}
-
-// ImageStore returns the host's image store.
-func (env *Env) ImageStore() provider.ImageStore { return env.Provider.Abilities().Images }
-
-// HostCluster returns the Kubernetes cluster that runs the nodes as pods, or nil if a container
-// engine runs them.
-func (env *Env) HostCluster() provider.HostCluster { return env.Provider.Abilities().HostCluster }
-
-// ContextOf returns the name of a cluster's kubeconfig context.
-func (env *Env) ContextOf(names naming.Scheme, cluster string) string {
-	if h := env.HostCluster(); h != nil {
-		return naming.Hosted(cluster, h.Name())
+// Open returns a cluster, or a *NotFoundError if it has no machines.
+func Open(ctx context.Context, env *Env, name string) (*Cluster, error) {
+	if name == "" { // it would select every cluster
+		return nil, NoSuchCluster(ctx, env, name)
 	}
-	return names.Context(cluster)
-}
-
-// ContextsOf returns the cluster's context name under each naming scheme, kluster's first.
-func (env *Env) ContextsOf(cluster string) []string {
-	return slices.Compact([]string{env.ContextOf(naming.Kluster, cluster), env.ContextOf(naming.Kind, cluster)})
-}
-
-// Summary describes a newly created cluster.
-type Summary struct {
-	Name       string        `json:"name"`
-	Kubernetes string        `json:"kubernetesVersion"`
-	Runtime    string        `json:"runtime"`
-	CNI        string        `json:"cni"` // the pod network
-	Image      string        `json:"image"`
-	Server     string        `json:"server"`  // "https://127.0.0.1:40123"
-	Context    string        `json:"context"` // kubeconfig context name
-	Kubeconfig string        `json:"kubeconfig"`
-	Nodes      []NodeInfo    `json:"nodes"`
-	Addons     []string      `json:"addons,omitempty"`
-	Notes      []string      `json:"notes,omitempty"`
-	Took       time.Duration `json:"-"`
-	Seconds    float64       `json:"seconds"`
-}
-
-// Info describes the current state of a cluster.
-type Info struct {
-	Name       string     `json:"name"`
-	Kubernetes string     `json:"kubernetesVersion"`
-	Runtime    string     `json:"runtime"` // comma-separated if the nodes differ
-	State      string     `json:"state"`   // "running", "stopped", "paused", "degraded", "creating", "incomplete", "unknown"
-	Server     string     `json:"server"`
-	Created    time.Time  `json:"created"`
-	Ephemeral  bool       `json:"ephemeral"`     // may not survive a power failure of the host
-	CNI        string     `json:"cni,omitempty"` // pod network chosen at creation; empty if an older kluster created the cluster
-	Nodes      []NodeInfo `json:"nodes"`
-}
-
-// NodeInfo describes a node or the load balancer of a cluster.
-type NodeInfo struct {
-	Cluster   string   `json:"cluster"`
-	Name      string   `json:"name"`
-	Role      string   `json:"role"`
-	State     string   `json:"state"`
-	Addresses []string `json:"addresses"`
-	Image     string   `json:"image"`
-	Runtime   string   `json:"runtime,omitempty"` // container runtime
-	// KubernetesVersion is the version of the node's binaries, such as "v1.36.3".
-	KubernetesVersion string `json:"kubernetesVersion,omitempty"`
-	// Replaced names the components that were replaced with "kluster component set".
-	Replaced []string `json:"replaced,omitempty"`
-}
-
-// APIHost returns the host name of a cluster's API endpoint. A node's /etc/hosts points it at the node's own
-// proxy. For other containers on the network, it is the load balancer.
-func APIHost(cluster string) string { return cluster + "-api" }
-
-// RollbackTimeout is the timeout for cleaning up after a failed operation. The cleanup needs its
-// own context, because the operation's context may already be canceled.
-const RollbackTimeout = 2 * time.Minute
-
-// InspectTimeout is the timeout for inspecting one node, so that a stuck node does not block a
-// command that inspects several.
-const InspectTimeout = 10 * time.Second
-
-// Background returns a command that runs kluster with the same provider as env. The command runs in
-// a new session, so that signals from the terminal do not reach it.
-func (env *Env) Background(args ...string) *exec.Cmd {
-	cmd := exec.Command(env.Binary, args...) //nolint:noctx // it outlives this process
-	cmd.Dir, cmd.Env = "/", append(os.Environ(), env.ProviderEnv()...)
-	host.Detach(cmd)
-	return cmd
-}
-
-// CommandEnv returns the environment of a user's command that tests a cluster. kubectl, kind and
-// kluster then use that cluster by default.
-func (env *Env) CommandEnv(cluster, kubeconfig string) []string {
-	selection := []string{"KUBECONFIG=" + kubeconfig, NameVariable + "=" + cluster, "KIND_CLUSTER_NAME=" + cluster}
-	return slices.Concat(os.Environ(), env.ProviderEnv(), selection)
-}
-
-// ProviderEnv returns the variables that make another kluster process use the same provider.
-func (env *Env) ProviderEnv() []string {
-	if h := env.HostCluster(); h != nil {
-		return h.Env()
+	c := &Cluster{Env: env, Name: name}
+	if err := c.Refresh(ctx); err != nil {
+		return nil, err
 	}
-	return env.Provider.Abilities().Env
+	return c, nil
+}
+
+// Connect is Open, followed by Cluster.Connect.
+func Connect(ctx context.Context, env *Env, name string) (*Cluster, error) {
+	c, err := Open(ctx, env, name)
+	if err != nil {
+		return nil, err
+	}
+	return c, c.Connect(ctx)
+}
+
+// Refresh lists the machines again. Call it after starting, stopping, adding or removing one.
+func (c *Cluster) Refresh(ctx context.Context) error {
+	machines, err := existing(ctx, c.Env, c.Name)
+	if err != nil {
+		return err
+	}
+	c.Machines = machines
+	return nil
+}
+
+// Connect creates the API clients, unless they exist. It sends no request.
+func (c *Cluster) Connect(ctx context.Context) error {
+	if c.Client != nil {
+		return nil
+	}
+	conf, err := c.Kubeconfig(ctx)
+	if err != nil {
+		return err
+	}
+	c.Client, c.Dynamic, err = c.Clients(conf)
+	return err
+}
+
+// Nodes returns the machines that are Kubernetes nodes.
+func (c *Cluster) Nodes() []Node {
+	return slices.DeleteFunc(slices.Clone(c.Machines), Node.IsLoadBalancer)
+}
+
+// RunningNodes returns the nodes that are neither stopped nor paused.
+func (c *Cluster) RunningNodes() []Node { return xslices.Filter(c.Machines, Node.RunsContainers) }
+
+// ControlPlanes returns the control plane nodes.
+func (c *Cluster) ControlPlanes() []Node { return xslices.Filter(c.Machines, Node.IsControlPlane) }
+
+// Machine returns the machine with the given name, or a *NotFoundError.
+func (c *Cluster) Machine(name string) (Node, error) {
+	for _, n := range c.Machines {
+		if n.Name == name {
+			return n, nil
+		}
+	}
+	return Node{}, &NotFoundError{Kind: "node", Name: name, Known: NodeNames(c.Machines)}
+}
+
+// Facts returns the cluster's current settings.
+func (c *Cluster) Facts(ctx context.Context) (Facts, error) {
+	facts, err := FactsOf(c.Machines)
+	// Labels are immutable, so the version in the label is stale after an upgrade. Read the version
+	// from the first control plane instead, because that node is upgraded first.
+	if controlPlanes := c.ControlPlanes(); len(controlPlanes) > 0 {
+		facts.Kubernetes = cmp.Or(controlPlanes[0].version(ctx), facts.Kubernetes)
+	}
+	return facts, err
+}
+
+// NodeObject returns a node's API object.
+func (c *Cluster) NodeObject(ctx context.Context, name string) (*corev1.Node, error) {
+	return apicall.Fetch(ctx, "getting node "+name, func(ctx context.Context) (*corev1.Node, error) {
+		return c.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
+	})
+}
+
+// PatchNode applies a merge patch to a Node object. It retries transient errors, because the request
+// may go to the API server on the node that is being changed.
+func (c *Cluster) PatchNode(ctx context.Context, name string, patch map[string]any) error {
+	return apicall.Persist(ctx, "patching the Node object", func(ctx context.Context) error {
+		_, err := c.Client.CoreV1().Nodes().Patch(ctx, name, types.MergePatchType, encode.JSON(patch), metav1.PatchOptions{})
+		return err
+	})
+}
+
+// Apply applies objects with server-side apply. It retries transient errors, because API servers
+// behind the load balancer may still be starting.
+func (c *Cluster) Apply(ctx context.Context, objects ...*unstructured.Unstructured) error {
+	for _, o := range objects {
+		err := apicall.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error {
+			return apicall.ApplyObject(ctx, c.Dynamic, o)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -12,10 +12,10 @@ func TestNodesOfNoCluster(t *testing.T) {
 	p := clustertest.Engine(t)
 	clustertest.Running(t, p, "c")
 	var missing *cluster.NotFoundError
-	if _, err := cluster.Nodes(t.Context(), clustertest.Env(t, p).Provider, "d"); !errors.As(err, &missing) || missing.Hint() != "choose one of: c" {
+	if _, err := cluster.Nodes(t.Context(), clustertest.Env(t, p), "d"); !errors.As(err, &missing) || missing.Hint() != "choose one of: c" {
 		t.Errorf("err = %v", err)
 	}
-	if all, err := cluster.Nodes(t.Context(), clustertest.Env(t, p).Provider, ""); err != nil || len(all) != 3 {
+	if all, err := cluster.Nodes(t.Context(), clustertest.Env(t, p), ""); err != nil || len(all) != 3 {
 		t.Errorf("all: %v, %v", all, err)
 	}
 }

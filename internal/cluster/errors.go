@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -31,7 +33,7 @@ var (
 
 // StoppedError returns the error for an attempt to read a stopped node's systemd journal. The
 // journal is kept only in memory, so it is lost when the node stops.
-func StoppedError(n provider.Node) error {
+func StoppedError(n Node) error {
 	return failure.New(fmt.Sprintf("node %s is %s, so its journal is not available", n.Name, n.State),
 		failure.Hint("collect the remaining logs: kluster export logs"))
 }
@@ -53,9 +55,9 @@ func PreconditionError(err error, hint string, args ...any) error {
 }
 
 // RequireRunning refuses a command if one of the machines is stopped or paused.
-func RequireRunning(machines ...provider.Node) error {
+func RequireRunning(machines ...Node) error {
 	for _, n := range machines {
-		if !IsRunning(n) {
+		if !n.IsRunning() {
 			return PreconditionError(fmt.Errorf("node %s is %s", n.Name, n.State), "start it: kluster node start %s", n.Name)
 		}
 	}
@@ -88,3 +90,15 @@ func (e *NotFoundError) Hint() string {
 
 // ExitCode returns the exit status of a usage error.
 func (e *NotFoundError) ExitCode() int { return failure.CodeUsage }
+
+// PortError converts a net.Listen error into a user-facing error. It ignores permission errors.
+func PortError(what string, err error) error {
+	switch {
+	case errors.Is(err, syscall.EACCES): // the container engine may bind ports that this user cannot
+		return nil
+	case errors.Is(err, syscall.EADDRINUSE):
+		return fmt.Errorf("%s: %w: %w", what, provider.ErrPortTaken, err)
+	default: // for example, the address does not belong to the host
+		return &InputError{Err: fmt.Errorf("%s: %w", what, err)}
+	}
+}

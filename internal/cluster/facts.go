@@ -61,13 +61,13 @@ func (f Facts) NetworkOf(cluster string) string {
 }
 
 // NetworkOf returns the name of the network that a cluster's machines are attached to.
-func NetworkOf(machines []provider.Node) string {
+func NetworkOf(machines []Node) string {
 	f, _ := FactsOf(machines) // on error, assume that the cluster has its own network
 	return f.NetworkOf(machines[0].Labels[nodespec.LabelCluster])
 }
 
 // FactsOf decodes the Facts from the first node that has the label nodespec.LabelSpec.
-func FactsOf(nodes []provider.Node) (Facts, error) {
+func FactsOf(nodes []Node) (Facts, error) {
 	for _, n := range nodes {
 		if s, ok := n.Labels[nodespec.LabelSpec]; ok {
 			var f Facts

@@ -22,14 +22,14 @@ func TestServerIsReachable(t *testing.T) {
 		"::1":       "https://[::1]:40123",
 		"192.0.2.7": "https://192.0.2.7:40123",
 	} {
-		got, err := ServerOf([]provider.Node{{Name: "c-worker-1"}, {Labels: lb, Ports: []provider.Port{
+		got, err := ServerOf([]Node{{Node: provider.Node{Name: "c-worker-1"}}, {Node: provider.Node{Labels: lb, Ports: []provider.Port{
 			{NodePort: 1, HostPort: 2}, {NodePort: nodespec.APIPort, HostPort: 40123, HostAddr: netip.MustParseAddr(addr)},
-		}}}, provider.Access{})
+		}}}}, provider.Access{})
 		if err != nil || got != want {
 			t.Errorf("server at %s = %s, %v; want %s", addr, got, err, want)
 		}
 	}
-	if got, err := ServerOf([]provider.Node{{Name: "c-worker-1"}}, provider.Access{}); err == nil {
+	if got, err := ServerOf([]Node{{Node: provider.Node{Name: "c-worker-1"}}}, provider.Access{}); err == nil {
 		t.Errorf("server without a load balancer: %s", got)
 	}
 }
@@ -40,11 +40,11 @@ func TestFactsSurviveTheLabel(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, err := FactsOf([]provider.Node{{Name: "foreign"}, {Labels: map[string]string{nodespec.LabelSpec: label}}})
+	got, err := FactsOf([]Node{{Node: provider.Node{Name: "foreign"}}, {Node: provider.Node{Labels: map[string]string{nodespec.LabelSpec: label}}}})
 	if diff := cmp.Diff(f, got, cmpopts.EquateComparable(netip.Prefix{})); err != nil || diff != "" {
 		t.Errorf("factsOf: %v\n%s", err, diff)
 	}
-	if _, err := FactsOf([]provider.Node{{Name: "foreign"}}); err == nil {
+	if _, err := FactsOf([]Node{{Node: provider.Node{Name: "foreign"}}}); err == nil {
 		t.Error("facts of nodes without a label")
 	}
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/naming"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -23,7 +22,7 @@ const NameVariable = "KLUSTER_CLUSTER"
 // Otherwise, the result is the single existing cluster. If several clusters exist, the current
 // kubeconfig context selects one, or else NameVariable.
 func Only(ctx context.Context, env *Env, name string) (string, error) {
-	names, err := Names(ctx, env.Provider)
+	names, err := Names(ctx, env)
 	if err != nil {
 		return "", err
 	}
@@ -42,7 +41,8 @@ func Only(ctx context.Context, env *Env, name string) (string, error) {
 		if !slices.Contains(env.ContextsOf(n), current) {
 			continue
 		}
-		if _, f, err := MachinesOf(ctx, env.Provider, n); err == nil && env.ContextOf(f.Naming, n) == current {
+		machines, _ := Machines(ctx, env, n) // without machines, it has no facts either
+		if f, err := FactsOf(machines); err == nil && env.ContextOf(f.Naming, n) == current {
 			return n, nil
 		}
 	}
@@ -54,33 +54,37 @@ func Only(ctx context.Context, env *Env, name string) (string, error) {
 }
 
 // Exec runs a command in a node of a cluster.
-func Exec(ctx context.Context, p provider.Provider, cluster, node string, cmd provider.Command) error {
-	n, err := Machine(ctx, p, cluster, node)
+func Exec(ctx context.Context, env *Env, cluster, node string, cmd provider.Command) error {
+	n, err := Machine(ctx, env, cluster, node)
 	if err != nil {
 		return err
 	}
 	if err := RequireRunning(n); err != nil {
 		return err
 	}
-	return p.Exec(ctx, n.ID, cmd)
+	return n.Exec(ctx, cmd)
 }
 
 // KubernetesVersion returns a cluster's current Kubernetes version without calling its API server.
-func KubernetesVersion(ctx context.Context, p provider.Provider, cluster string) (string, error) {
-	_, f, err := MachinesOf(ctx, p, cluster)
+func KubernetesVersion(ctx context.Context, env *Env, cluster string) (string, error) {
+	c, err := Open(ctx, env, cluster)
+	if err != nil {
+		return "", err
+	}
+	f, err := c.Facts(ctx)
 	return f.Kubernetes, err
 }
 
 // ControlPlane returns the name of a running control plane of the cluster. It prefers one whose API server
 // is ready, because a partitioned node would give outdated answers or none.
-func ControlPlane(ctx context.Context, p provider.Provider, cluster string) (string, error) {
-	nodes, err := p.Nodes(ctx, provider.Selector{
+func ControlPlane(ctx context.Context, env *Env, cluster string) (string, error) {
+	nodes, err := env.Select(ctx, provider.Selector{
 		nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleControlPlane),
 	})
 	if err != nil {
 		return "", err
 	}
-	running := xslices.Filter(nodes, IsRunning)
+	running := xslices.Filter(nodes, Node.IsRunning)
 	if len(running) == 0 {
 		return "", PreconditionError(fmt.Errorf("no control plane of cluster %q is running", cluster), "start one: kluster start %s", cluster)
 	}
@@ -88,23 +92,32 @@ func ControlPlane(ctx context.Context, p provider.Provider, cluster string) (str
 	// curl starts much faster than kubectl.
 	probe := []string{"curl", "-fsk", "--noproxy", "*", "--max-time", "2", "https://127.0.0.1:6443/readyz"}
 	for _, n := range running {
-		if len(running) == 1 || innode.Run(ctx, p, n, probe...) == nil {
+		if len(running) == 1 || n.Run(ctx, probe...) == nil {
 			return n.Name, nil
 		}
 	}
 	return running[0].Name, nil
 }
 
-// Machine returns the cluster's machine with the given name.
-func Machine(ctx context.Context, p provider.Provider, cluster, name string) (provider.Node, error) {
-	nodes, err := Machines(ctx, p, cluster)
+// Machine opens a cluster for one of its machines.
+func Machine(ctx context.Context, env *Env, cluster, name string) (Node, error) {
+	c, err := Open(ctx, env, cluster)
 	if err != nil {
-		return provider.Node{}, err
+		return Node{}, err
 	}
-	if n, ok := xslices.Find(nodes, func(n provider.Node) bool { return n.Name == name }); ok {
-		return n, nil
+	return c.Machine(name)
+}
+
+// Kubeconfig opens a cluster for its kubeconfig. An internal one is for containers on the cluster's network.
+func Kubeconfig(ctx context.Context, env *Env, cluster string, internal bool) ([]byte, error) {
+	c, err := Open(ctx, env, cluster)
+	if err != nil {
+		return nil, err
 	}
-	return provider.Node{}, &NotFoundError{Kind: "node", Name: name, Known: NodeNames(nodes)}
+	if internal {
+		return c.InternalKubeconfig(ctx)
+	}
+	return c.Kubeconfig(ctx)
 }
 
 // CandidateKubeconfigs returns the files that may hold a cluster's entry: the given path or, by

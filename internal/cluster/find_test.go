@@ -54,13 +54,13 @@ func TestControlPlaneThatRuns(t *testing.T) {
 	p := clustertest.Engine(t)
 	clustertest.Running(t, p, "a")
 	env := clustertest.Env(t, p)
-	if name, err := cluster.ControlPlane(t.Context(), env.Provider, "a"); err != nil || name != "a-control-plane-1" {
+	if name, err := cluster.ControlPlane(t.Context(), env, "a"); err != nil || name != "a-control-plane-1" {
 		t.Errorf("got %q, %v", name, err)
 	}
 	if err := p.StopNode(t.Context(), "a-control-plane-1", 0); err != nil {
 		t.Fatal(err)
 	}
-	if name, err := cluster.ControlPlane(t.Context(), env.Provider, "a"); err == nil {
+	if name, err := cluster.ControlPlane(t.Context(), env, "a"); err == nil {
 		t.Errorf("got %q, which is stopped", name)
 	}
 }

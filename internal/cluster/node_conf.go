@@ -10,28 +10,27 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// NodeConf reads a node's boot configuration. The node need not be running. The configuration stays
+// Config reads a node's boot configuration. The node need not be running. The configuration stays
 // current after "kluster runtime swap", but the node's labels do not.
-func NodeConf(ctx context.Context, p provider.Provider, n provider.Node) (nodespec.Node, error) {
-	return innode.ReadJSON[nodespec.Node](ctx, p, n, nodespec.NodeFile, "the configuration of "+n.Name)
+func (n Node) Config(ctx context.Context) (nodespec.Node, error) {
+	return ReadJSON[nodespec.Node](ctx, n, nodespec.NodeFile, "the configuration of "+n.Name)
 }
 
 // InstalledManifest lists the components installed on a node, which need not be running. It returns
 // provider.ErrNotFound if nothing was installed after the node was created.
-func InstalledManifest(ctx context.Context, p provider.Provider, n provider.Node) (nodespec.Manifest, error) {
-	return innode.ReadJSON[nodespec.Manifest](ctx, p, n, nodespec.ManifestFile, "the component manifest of node "+n.Name)
+func (n Node) InstalledManifest(ctx context.Context) (nodespec.Manifest, error) {
+	return ReadJSON[nodespec.Manifest](ctx, n, nodespec.ManifestFile, "the component manifest of node "+n.Name)
 }
 
-// versionOf returns a node's current kubelet version. On a control plane, this is also the
+// version returns a node's current kubelet version. On a control plane, this is also the
 // cluster's version. The fallback is the version in the node's label, which may be empty.
-func versionOf(ctx context.Context, p provider.Provider, n provider.Node) string {
-	if now, err := InstalledManifest(ctx, p, n); err == nil {
+func (n Node) version(ctx context.Context) string {
+	if now, err := n.InstalledManifest(ctx); err == nil {
 		return KubeletOf(now)
 	}
 	return n.Labels[nodespec.LabelKubernetes]
@@ -53,9 +52,9 @@ func KubeletOf(manifest nodespec.Manifest) string {
 	return manifest.Kubernetes
 }
 
-// RuntimeOf returns a node's current container runtime.
-func RuntimeOf(ctx context.Context, p provider.Provider, n provider.Node) (cri.Runtime, error) {
-	nodeConf, err := NodeConf(ctx, p, n)
+// Runtime returns a node's current container runtime.
+func (n Node) Runtime(ctx context.Context) (cri.Runtime, error) {
+	nodeConf, err := n.Config(ctx)
 	if errors.Is(err, provider.ErrNotFound) {
 		return FirstRuntimeOf(n)
 	}
@@ -66,8 +65,8 @@ func RuntimeOf(ctx context.Context, p provider.Provider, n provider.Node) (cri.R
 }
 
 // FirstRuntimeOf returns the container runtime that a node was created with, from its label.
-func FirstRuntimeOf(n provider.Node) (cri.Runtime, error) {
-	f, err := FactsOf([]provider.Node{n})
+func FirstRuntimeOf(n Node) (cri.Runtime, error) {
+	f, err := FactsOf([]Node{n})
 	if err != nil {
 		return cri.Runtime{}, err
 	}
@@ -76,29 +75,29 @@ func FirstRuntimeOf(n provider.Node) (cri.Runtime, error) {
 
 // LiveNodes is like Nodes but reads the current Kubernetes version and container runtime from each
 // node. For an unresponsive node, it reports the values that the node was created with.
-func LiveNodes(ctx context.Context, p provider.Provider, name string) ([]NodeInfo, error) {
-	nodes, err := Existing(ctx, p, name)
+func LiveNodes(ctx context.Context, env *Env, name string) ([]NodeInfo, error) {
+	nodes, err := existing(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
-	return DescribeLive(ctx, p, nodes), nil
+	return DescribeLive(ctx, nodes), nil
 }
 
 // DescribeLive is like Describe but reads the current Kubernetes version and container runtime from
 // each node.
-func DescribeLive(ctx context.Context, p provider.Provider, nodes []provider.Node) []NodeInfo {
+func DescribeLive(ctx context.Context, nodes []Node) []NodeInfo {
 	ctx, cancel := context.WithTimeout(ctx, InspectTimeout)
 	defer cancel()
-	return xslices.ParallelMap(nodes, func(n provider.Node) NodeInfo {
+	return xslices.ParallelMap(nodes, func(n Node) NodeInfo {
 		info := Describe(n)
-		if IsLoadBalancer(n) {
+		if n.IsLoadBalancer() {
 			return info
 		}
-		if runtime, err := RuntimeOf(ctx, p, n); err == nil {
+		if runtime, err := n.Runtime(ctx); err == nil {
 			info.Runtime = runtime.Name
 		}
-		info.KubernetesVersion = versionOf(ctx, p, n)
-		replaced, _ := Replacements(ctx, p, n) // the node may not respond
+		info.KubernetesVersion = n.version(ctx)
+		replaced, _ := n.Replacements(ctx) // the node may not respond
 		info.Replaced = ReplacedNames(replaced)
 		return info
 	})

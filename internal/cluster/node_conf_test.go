@@ -10,22 +10,22 @@ import (
 )
 
 func TestEachNodeHasItsRuntime(t *testing.T) {
-	machine := func(name, runtime string, role nodespec.Role) provider.Node {
+	env := clustertest.Env(t, clustertest.Engine(t))
+	machine := func(name, runtime string, role nodespec.Role) cluster.Node {
 		label, err := cluster.Facts{Runtime: runtime}.Label()
 		if err != nil {
 			t.Fatal(err)
 		}
-		return provider.Node{Name: name, Labels: map[string]string{nodespec.LabelSpec: label, nodespec.LabelRole: string(role)}}
+		return env.Attach(provider.Node{Name: name, Labels: map[string]string{nodespec.LabelSpec: label, nodespec.LabelRole: string(role)}})
 	}
-	machines := []provider.Node{
+	machines := []cluster.Node{
 		machine("lb", "containerd", nodespec.RoleLoadBalancer),
 		machine("a", "cri-o", nodespec.RoleControlPlane), machine("b", "cri-dockerd", nodespec.RoleWorker), machine("c", "cri-o", nodespec.RoleWorker),
 	}
-	env := clustertest.Env(t, clustertest.Engine(t))
-	if got := cluster.RuntimesOf(cluster.DescribeLive(t.Context(), env.Provider, machines)); got != "cri-dockerd,cri-o" {
+	if got := cluster.RuntimesOf(cluster.DescribeLive(t.Context(), machines)); got != "cri-dockerd,cri-o" {
 		t.Errorf("runtimes %q", got)
 	}
-	runtime, err := cluster.RuntimeOf(t.Context(), env.Provider, machines[2])
+	runtime, err := machines[2].Runtime(t.Context())
 	if err != nil || runtime.Name != "cri-dockerd" {
 		t.Errorf("%s, %v", runtime.Name, err)
 	}

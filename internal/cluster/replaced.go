@@ -7,15 +7,14 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // Replacements returns the components that "kluster component set" has replaced in a node. The node
 // need not be running.
-func Replacements(ctx context.Context, p provider.Provider, n provider.Node) ([]nodespec.Replacement, error) {
-	all, err := innode.ReadJSON[nodespec.Replaced](ctx, p, n, nodespec.ReplacedFile, "the replaced components of node "+n.Name)
+func (n Node) Replacements(ctx context.Context) ([]nodespec.Replacement, error) {
+	all, err := ReadJSON[nodespec.Replaced](ctx, n, nodespec.ReplacedFile, "the replaced components of node "+n.Name)
 	switch {
 	case errors.Is(err, provider.ErrNotFound):
 		return nil, nil
@@ -32,8 +31,8 @@ func ReplacedNames(all []nodespec.Replacement) []string {
 
 // RefuseReplaced returns an error if an operation, such as an upgrade, would break a binary
 // installed with "kluster component set". The breaks function selects the affected binaries.
-func RefuseReplaced(ctx context.Context, p provider.Provider, n provider.Node, operation string, breaks func(nodespec.Replacement) bool) error {
-	all, err := Replacements(ctx, p, n)
+func (n Node) RefuseReplaced(ctx context.Context, operation string, breaks func(nodespec.Replacement) bool) error {
+	all, err := n.Replacements(ctx)
 	names := ReplacedNames(xslices.Filter(all, breaks))
 	if len(names) == 0 {
 		return err

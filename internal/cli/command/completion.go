@@ -26,7 +26,7 @@ func (c Completions) ClusterNames(cmd *cobra.Command, args []string, _ string) (
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	return c.app.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
-		return cluster.Names(ctx, env.Provider)
+		return cluster.Names(ctx, env)
 	})
 }
 
@@ -40,7 +40,7 @@ func (c Completions) NodeNames(cmd *cobra.Command, args []string, _ string) ([]s
 		name = f.Value.String()
 	}
 	return c.app.Ask(cmd, func(ctx context.Context, env *cluster.Env) ([]string, error) {
-		nodes, err := cluster.Nodes(ctx, env.Provider, name)
+		nodes, err := cluster.Nodes(ctx, env, name)
 		names := make([]string, 0, len(nodes))
 		for _, n := range nodes {
 			names = append(names, n.Name)

@@ -18,7 +18,7 @@ func (a *App) Existing(ctx context.Context, name *string, nodes ...string) (*clu
 		return nil, err
 	}
 	if *name == "" && len(nodes) > 0 {
-		machines, err := cluster.Nodes(ctx, env.Provider, "")
+		machines, err := cluster.Nodes(ctx, env, "")
 		if err != nil {
 			return nil, err
 		}
@@ -36,7 +36,7 @@ func (a *App) CheckState(ctx context.Context, name string) error {
 	if a.Accepts == nil {
 		return nil
 	}
-	return clusterstate.Check(ctx, a.env.Provider, name, a.Accepts)
+	return clusterstate.Check(ctx, a.env, name, a.Accepts)
 }
 
 // ExistingNodes is like Existing, but also checks that the nodes exist. It expands short names such
@@ -46,7 +46,7 @@ func (a *App) ExistingNodes(ctx context.Context, name *string, nodes []string) (
 	if err != nil || len(nodes) == 0 {
 		return env, err
 	}
-	machines, err := cluster.Nodes(ctx, env.Provider, *name)
+	machines, err := cluster.Nodes(ctx, env, *name)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (a *App) Node(ctx context.Context, name, wanted string) (*cluster.Env, clus
 	if err != nil {
 		return nil, cluster.NodeInfo{}, err
 	}
-	machines, err := cluster.Nodes(ctx, env.Provider, name)
+	machines, err := cluster.Nodes(ctx, env, name)
 	if err != nil {
 		return nil, cluster.NodeInfo{}, err
 	}

@@ -7,7 +7,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -24,17 +23,25 @@ func (a *App) ExportKubeconfig(ctx context.Context, name, file string, internal 
 	if err != nil {
 		return "", err
 	}
-	machines, facts, err := cluster.MachinesOf(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return "", err
 	}
-	conf, err := apiaccess.Kubeconfig(ctx, env, name, internal)
+	facts, err := cluster.FactsOf(c.Machines)
+	if err != nil {
+		return "", err
+	}
+	read := c.Kubeconfig
+	if internal {
+		read = c.InternalKubeconfig
+	}
+	conf, err := read(ctx)
 	if err != nil {
 		return "", err
 	}
 	// Record the cluster's creation ID, so that "kluster delete" can recognize this kubeconfig
 	// entry.
-	if conf, err = kubeconfig.Mark(conf, machines[0].Labels[nodespec.LabelCreation]); err != nil {
+	if conf, err = kubeconfig.Mark(conf, c.Machines[0].Labels[nodespec.LabelCreation]); err != nil {
 		return "", err
 	}
 	path, err := kubeconfig.Path(file, os.Getenv)

@@ -111,16 +111,12 @@ func deleteCluster(ctx context.Context, a *app, name, file string) ([]string, er
 }
 
 // isForeign reports whether a node was created by kind rather than kluster.
-func isForeign(n provider.Node) bool { return n.Labels[nodespec.LabelCluster] == "" }
+func isForeign(n cluster.Node) bool { return n.Labels[nodespec.LabelCluster] == "" }
 
 // usesKindNames returns false for clusters from "kluster create", which kind commands must not
 // touch. It returns true for any other name, even if no such cluster exists.
 func usesKindNames(ctx context.Context, a *app, name string) (bool, error) {
-	p, err := a.provider(ctx)
-	if err != nil {
-		return false, err
-	}
-	machines, err := p.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name})
+	machines, err := a.machines(ctx, provider.Selector{nodespec.LabelCluster: name})
 	if err != nil || len(machines) == 0 {
 		return err == nil, err // leftover volumes or a kubeconfig entry may need deleting
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 )
 
 func newGetClustersCmd(a *app) *cobra.Command {
@@ -80,7 +79,7 @@ func newGetKubeconfigCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			conf, err := apiaccess.Kubeconfig(cmd.Context(), env, name, internal)
+			conf, err := cluster.Kubeconfig(cmd.Context(), env, name, internal)
 			if err != nil {
 				return err
 			}

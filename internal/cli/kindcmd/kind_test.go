@@ -222,7 +222,7 @@ func TestForeignClusters(t *testing.T) {
 			t.Error(stderr)
 		}
 	}
-	left, err := k.engine.Nodes(t.Context(), nil)
+	left, err := clustertest.Env(t, k.engine).Select(t.Context(), nil)
 	if err != nil || !slices.Equal(cluster.NodeNames(left), []string{"own-lb", clustertest.ForeignContainer}) {
 		t.Errorf("left: %+v, %v", left, err)
 	}

@@ -45,7 +45,7 @@ func loadTargets(ctx context.Context, a *app, opts *loadOptions) (load.Options, 
 	to := load.Options{Cluster: resolveName(a, opts.name), Nodes: opts.nodes}
 	nodes, err := nodesOf(ctx, a, to.Cluster)
 	if err == nil && len(nodes) == 0 && naming.IsPooled(to.Cluster) { // "kluster pool run" sets KIND_CLUSTER_NAME
-		nodes, err = a.engine.Nodes(ctx, provider.Selector{nodespec.LabelCluster: to.Cluster})
+		nodes, err = a.machines(ctx, provider.Selector{nodespec.LabelCluster: to.Cluster})
 	}
 	if err != nil {
 		return to, err

@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/logs"
 	"github.com/kluster-project/kluster/internal/spec/naming"
-	"github.com/kluster-project/kluster/provider"
 )
 
 func newExportLogsCmd(a *app) *cobra.Command {
@@ -62,7 +61,7 @@ var kindFiles = map[string]string{
 
 // exportLogs collects kluster's logs and rearranges them into kind's layout. It overwrites files
 // from an earlier export.
-func exportLogs(ctx context.Context, a *app, name, dir string, nodes []provider.Node) error {
+func exportLogs(ctx context.Context, a *app, name, dir string, nodes []cluster.Node) error {
 	env, err := a.Env(ctx)
 	if err != nil {
 		return err

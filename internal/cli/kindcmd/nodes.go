@@ -7,22 +7,28 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/naming"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // nodesOf returns the named cluster's containers that have kind's label, newest first. An empty name
 // selects all clusters. The result includes nodes created by kind itself.
-func nodesOf(ctx context.Context, a *app, name string) ([]provider.Node, error) {
+func nodesOf(ctx context.Context, a *app, name string) ([]cluster.Node, error) {
+	nodes, err := a.machines(ctx, provider.Selector{naming.KindClusterLabel: name})
+	slices.SortStableFunc(nodes, func(a, b cluster.Node) int {
+		return b.Created.Truncate(time.Second).Compare(a.Created.Truncate(time.Second))
+	})
+	return nodes, err
+}
+
+// machines does not use a.Env, which would clean up after killed commands.
+func (a *app) machines(ctx context.Context, sel provider.Selector) ([]cluster.Node, error) {
 	p, err := a.provider(ctx)
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := p.Nodes(ctx, provider.Selector{naming.KindClusterLabel: name})
-	slices.SortStableFunc(nodes, func(a, b provider.Node) int {
-		return b.Created.Truncate(time.Second).Compare(a.Created.Truncate(time.Second))
-	})
-	return nodes, err
+	return cluster.New(p, cluster.Options{}).Select(ctx, sel)
 }
 
 func (a *app) provider(ctx context.Context) (_ provider.Provider, err error) {

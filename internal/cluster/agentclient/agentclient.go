@@ -15,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -36,23 +35,23 @@ var Command = []string{
 }
 
 // Call sends a request. If the node is from another release, it first gives it a matching agent.
-func Call(ctx context.Context, env *cluster.Env, n provider.Node, request ...agentapi.Step) (agentapi.Reply, error) {
-	reply, err := send(ctx, env.Provider, n, request)
+func Call(ctx context.Context, n cluster.Node, request ...agentapi.Step) (agentapi.Reply, error) {
+	reply, err := send(ctx, n, request)
 	if !IsOutdated(err) {
 		return reply, err
 	}
-	step := env.Reporter.Step("Updating the agent of "+n.Name, 0)
-	err = install(ctx, env, n, step)
+	step := n.Env.Reporter.Step("Updating the agent of "+n.Name, 0)
+	err = install(ctx, n, step)
 	step.End(err)
 	if err != nil {
 		return reply, fmt.Errorf("updating the agent of %s: %w", n.Name, err)
 	}
-	return send(ctx, env.Provider, n, request)
+	return send(ctx, n, request)
 }
 
 // Try is like Call, but fails for a node from another release, because a matching agent may need compiling.
-func Try(ctx context.Context, env *cluster.Env, n provider.Node, request ...agentapi.Step) (agentapi.Reply, error) {
-	return send(ctx, env.Provider, n, request)
+func Try(ctx context.Context, n cluster.Node, request ...agentapi.Step) (agentapi.Reply, error) {
+	return send(ctx, n, request)
 }
 
 // IsOutdated reports whether Try has failed because the node is from another release.
@@ -62,50 +61,50 @@ func IsOutdated(err error) bool {
 }
 
 // Do is like Call, for a request that has no result.
-func Do(ctx context.Context, env *cluster.Env, n provider.Node, request ...agentapi.Step) error {
-	_, err := Call(ctx, env, n, request...)
+func Do(ctx context.Context, n cluster.Node, request ...agentapi.Step) error {
+	_, err := Call(ctx, n, request...)
 	return err
 }
 
 // TakeOver makes a node from an earlier release use kluster's agent for everything, also when it boots.
-func TakeOver(ctx context.Context, env *cluster.Env, n provider.Node) error {
-	if err := Do(ctx, env, n); err != nil {
+func TakeOver(ctx context.Context, n cluster.Node) error {
+	if err := Do(ctx, n); err != nil {
 		return err
 	}
 	const script = `[ ! -x "$1" ] || { ln -sfn "$1" "$2.new" && mv -T "$2.new" "$2"; }`
 	cmd := provider.Command{Args: []string{path.Join(updateDir, "kluster-node"), nodespec.NodeBinary}}
-	return innode.Script(ctx, env.Provider, n.ID, script, cmd)
+	return n.Script(ctx, script, cmd)
 }
 
 // Etcd sends a request to etcd from a control plane node.
-func Etcd(ctx context.Context, env *cluster.Env, n provider.Node, request agentapi.Etcd) (agentapi.EtcdReply, error) {
-	reply, err := Call(ctx, env, n, agentapi.StepEtcd.With(request))
+func Etcd(ctx context.Context, n cluster.Node, request agentapi.Etcd) (agentapi.EtcdReply, error) {
+	reply, err := Call(ctx, n, agentapi.StepEtcd.With(request))
 	return reply.Etcd, err
 }
 
-func send(ctx context.Context, p provider.Provider, n provider.Node, request agentapi.Request) (agentapi.Reply, error) {
+func send(ctx context.Context, n cluster.Node, request agentapi.Request) (agentapi.Reply, error) {
 	var out bytes.Buffer
 	var reply agentapi.Reply
 	cmd := provider.Command{Args: Command, Stdin: bytes.NewReader(encode.JSON(request)), Stdout: &out}
-	if err := p.Exec(ctx, n.ID, cmd); err != nil {
+	if err := n.Exec(ctx, cmd); err != nil {
 		return reply, wait.CauseOr(ctx, err)
 	}
 	if err := json.Unmarshal(out.Bytes(), &reply); err != nil {
 		return reply, fmt.Errorf("%s: reading the agent's reply: %w", n.Name, err)
 	}
 	if reply.Error != "" {
-		return reply, fmt.Errorf("%s: %w", n.Name, innode.ErrorOf(reply.Error))
+		return reply, fmt.Errorf("%s: %w", n.Name, cluster.ErrorOf(reply.Error))
 	}
 	return reply, nil
 }
 
-func install(ctx context.Context, env *cluster.Env, n provider.Node, step status.Step) error {
-	release, err := cache.UseCache(ctx, env.CacheDir)
+func install(ctx context.Context, n cluster.Node, step status.Step) error {
+	release, err := cache.UseCache(ctx, n.Env.CacheDir)
 	if err != nil {
 		return err
 	}
 	defer release()
-	opts, err := nodeimages.BuildOptions(ctx, env, step)
+	opts, err := nodeimages.BuildOptions(ctx, n.Env, step)
 	if err != nil {
 		return err
 	}
@@ -119,8 +118,8 @@ func install(ctx context.Context, env *cluster.Env, n provider.Node, step status
 	}
 	// The rename keeps a concurrent or later call from running a partial copy.
 	staged := nodespec.File{Path: path.Join(updateDir, rand.Text()), Mode: 0o755, Data: binary}
-	if err := innode.PutFiles(ctx, env.Provider, n, staged); err != nil {
+	if err := n.PutFiles(ctx, staged); err != nil {
 		return err
 	}
-	return innode.Run(ctx, env.Provider, n, "mv", staged.Path, path.Join(updateDir, "kluster-node"))
+	return n.Run(ctx, "mv", staged.Path, path.Join(updateDir, "kluster-node"))
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -22,16 +21,16 @@ import (
 
 // Member is a node together with its configuration.
 type Member struct {
-	provider.Node
+	cluster.Node
 	NodeConf nodespec.Node
 }
 
 // Members returns a cluster's nodes with their configurations, omitting the load balancer. Each
 // node's addresses are in the order of the cluster's IP families.
-func Members(ctx context.Context, p provider.Provider, machines []provider.Node) ([]Member, error) {
-	nodes := slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer)
-	return xslices.Collect(ctx, nodes, func(ctx context.Context, n provider.Node) (Member, error) {
-		nodeConf, err := cluster.NodeConf(ctx, p, n)
+func Members(ctx context.Context, machines []cluster.Node) ([]Member, error) {
+	nodes := slices.DeleteFunc(slices.Clone(machines), cluster.Node.IsLoadBalancer)
+	return xslices.Collect(ctx, nodes, func(ctx context.Context, n cluster.Node) (Member, error) {
+		nodeConf, err := n.Config(ctx)
 		if err != nil {
 			return Member{}, err
 		}
@@ -40,14 +39,14 @@ func Members(ctx context.Context, p provider.Provider, machines []provider.Node)
 	})
 }
 
-// MachinesIn returns the provider.Node of each member.
-func MachinesIn(members []Member) []provider.Node {
-	return xslices.Map(members, func(n Member) provider.Node { return n.Node })
+// MachinesIn returns the cluster.Node of each member.
+func MachinesIn(members []Member) []cluster.Node {
+	return xslices.Map(members, func(n Member) cluster.Node { return n.Node })
 }
 
 // Backends returns the API server endpoints of the control planes among members.
 func Backends(members []Member) []loadbalancer.Backend {
-	return xslices.Map(xslices.Filter(MachinesIn(members), cluster.IsControlPlane), func(n provider.Node) loadbalancer.Backend {
+	return xslices.Map(xslices.Filter(MachinesIn(members), cluster.Node.IsControlPlane), func(n cluster.Node) loadbalancer.Backend {
 		return loadbalancer.Backend{Name: n.Name, Addr: netip.AddrPortFrom(n.Addrs[0], nodespec.APIServerPort)}
 	})
 }
@@ -59,17 +58,17 @@ func AddrsOf(servers []loadbalancer.Backend) []string {
 
 // Set tells the load balancer and each node's local proxy which API servers to use. The
 // list persists across restarts. A removed server keeps its open connections but gets no new ones.
-func Set(ctx context.Context, p provider.Provider, members []Member, balancer []provider.Node, servers []loadbalancer.Backend) error {
+func Set(ctx context.Context, members []Member, balancer []cluster.Node, servers []loadbalancer.Backend) error {
 	addrs := AddrsOf(servers)
 	var group sync.WaitGroup // not an errgroup: one failure must not cancel the other updates
 	errs := make([]error, len(members)+len(balancer))
 	for i, n := range members {
 		if !slices.Equal(n.NodeConf.APIServers, addrs) {
-			group.Go(func() { errs[i] = setNodeServers(ctx, p, n, addrs) })
+			group.Go(func() { errs[i] = setNodeServers(ctx, n, addrs) })
 		}
 	}
 	for i, lb := range balancer {
-		group.Go(func() { errs[len(members)+i] = setBalancerServers(ctx, p, lb, servers) })
+		group.Go(func() { errs[len(members)+i] = setBalancerServers(ctx, lb, servers) })
 	}
 	group.Wait()
 	return errors.Join(errs...)
@@ -77,8 +76,8 @@ func Set(ctx context.Context, p provider.Provider, members []Member, balancer []
 
 // Unpaused returns an error if any machine is paused. The proxy on a paused machine cannot receive
 // a new API server list, so it would keep using the old list after resuming.
-func Unpaused(clusterName string, machines []provider.Node) error {
-	paused := xslices.Filter(machines, func(n provider.Node) bool { return n.State == provider.StatePaused })
+func Unpaused(clusterName string, machines []cluster.Node) error {
+	paused := xslices.Filter(machines, func(n cluster.Node) bool { return n.State == provider.StatePaused })
 	if len(paused) == 0 {
 		return nil
 	}
@@ -88,44 +87,44 @@ func Unpaused(clusterName string, machines []provider.Node) error {
 
 // setNodeServers updates one node's API server list. A stopped node reads the list when it starts.
 // The node must not be paused (see Unpaused).
-func setNodeServers(ctx context.Context, p provider.Provider, n Member, servers []string) error {
+func setNodeServers(ctx context.Context, n Member, servers []string) error {
 	if n.State == provider.StateRunning {
-		return updateServers(ctx, p, n.Node, "api-servers", servers)
+		return updateServers(ctx, n.Node, "api-servers", servers)
 	}
 	nodeConf := n.NodeConf
 	nodeConf.APIServers = servers
-	return innode.PutFiles(ctx, p, n.Node, nodespec.File{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(nodeConf)})
+	return n.PutFiles(ctx, nodespec.File{Path: nodespec.NodeFile, Mode: 0o644, Data: encode.Indented(nodeConf)})
 }
 
 // setBalancerServers writes the API server list to the load balancer's configuration and applies
 // it.
-func setBalancerServers(ctx context.Context, p provider.Provider, lb provider.Node, servers []loadbalancer.Backend) error {
+func setBalancerServers(ctx context.Context, lb cluster.Node, servers []loadbalancer.Backend) error {
 	kind := BalancerKind(lb)
-	config, err := innode.ReadFile(ctx, p, lb.ID, kind.File)
+	config, err := lb.ReadFile(ctx, kind.File)
 	if err != nil {
 		return err
 	}
 	if config, err = kind.SetBackends(config, servers); err != nil {
 		return err
 	}
-	if err := innode.PutFiles(ctx, p, lb, nodespec.File{Path: kind.File, Mode: 0o644, Data: config}); err != nil {
+	if err := lb.PutFiles(ctx, nodespec.File{Path: kind.File, Mode: 0o644, Data: config}); err != nil {
 		return err
 	}
-	return SettleBalancer(ctx, p, lb)
+	return SettleBalancer(ctx, lb)
 }
 
 // SettleBalancer makes a running load balancer apply its configuration file. With the argument
 // "cut", it also closes connections to servers that are no longer listed.
-func SettleBalancer(ctx context.Context, p provider.Provider, lb provider.Node, how ...string) error {
+func SettleBalancer(ctx context.Context, lb cluster.Node, how ...string) error {
 	if lb.State != provider.StateRunning {
 		return nil
 	}
-	return updateServers(ctx, p, lb, "balancer", how)
+	return updateServers(ctx, lb, "balancer", how)
 }
 
 // updateServers runs a kluster-node command that applies a new API server list.
-func updateServers(ctx context.Context, p provider.Provider, n provider.Node, command string, args []string) error {
-	if err := innode.Run(ctx, p, n, append([]string{nodespec.NodeBinary, command}, args...)...); err != nil {
+func updateServers(ctx context.Context, n cluster.Node, command string, args []string) error {
+	if err := n.Run(ctx, append([]string{nodespec.NodeBinary, command}, args...)...); err != nil {
 		return fmt.Errorf("updating the API server list on %s: %w", n.Name, err)
 	}
 	return nil
@@ -133,8 +132,8 @@ func updateServers(ctx context.Context, p provider.Provider, n provider.Node, co
 
 // Balancers returns the load balancer machines that kluster configures. It omits any load balancer
 // that is implemented as a Service in a host cluster.
-func Balancers(machines []provider.Node) []provider.Node {
-	return xslices.Filter(machines, func(n provider.Node) bool { return cluster.IsLoadBalancer(n) && n.Service == "" })
+func Balancers(machines []cluster.Node) []cluster.Node {
+	return xslices.Filter(machines, func(n cluster.Node) bool { return n.IsLoadBalancer() && n.Service == "" })
 }
 
 // ErrNoAPI is returned when a cluster has no running control plane.
@@ -142,17 +141,17 @@ var ErrNoAPI = errors.New("the cluster has no running control plane")
 
 // OwnAPIServes checks that the API server on control plane n is ready. Each API server uses only
 // its local etcd member, so success also means that this etcd member has quorum.
-func OwnAPIServes(ctx context.Context, p provider.Provider, n provider.Node) error {
+func OwnAPIServes(ctx context.Context, n cluster.Node) error {
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
-	return innode.Run(ctx, p, n, "kubectl", "--kubeconfig", cluster.AdminConf, "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz")
+	return n.Run(ctx, "kubectl", "--kubeconfig", cluster.AdminConf, "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz")
 }
 
 // WaitOwnAPI waits until the API server on control plane n is ready. It calls the optional check
 // function periodically, and stops if that returns an error.
-func WaitOwnAPI(ctx context.Context, p provider.Provider, n provider.Node, check func(context.Context) error) error {
+func WaitOwnAPI(ctx context.Context, n cluster.Node, check func(context.Context) error) error {
 	var last error
-	if err := apicall.Until(ctx, func(ctx context.Context) bool { last = OwnAPIServes(ctx, p, n); return last == nil }, check); err != nil {
+	if err := apicall.Until(ctx, func(ctx context.Context) bool { last = OwnAPIServes(ctx, n); return last == nil }, check); err != nil {
 		return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
 	}
 	return nil

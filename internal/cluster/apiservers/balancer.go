@@ -10,10 +10,10 @@ import (
 
 // BalancerKind returns the load balancer implementation that runs on n, which must be the cluster's
 // load balancer or a container that forwards a host port.
-func BalancerKind(n provider.Node) loadbalancer.Kind { return loadbalancer.Get(balancerName(n)) }
+func BalancerKind(n cluster.Node) loadbalancer.Kind { return loadbalancer.Get(balancerName(n)) }
 
-func balancerName(n provider.Node) string {
-	f, _ := cluster.FactsOf([]provider.Node{n}) // on error (a port forwarder), use the default
+func balancerName(n cluster.Node) string {
+	f, _ := cluster.FactsOf([]cluster.Node{n}) // on error (a port forwarder), use the default
 	return f.APIBalancer
 }
 
@@ -32,7 +32,7 @@ func BalancerSpec(labels map[string]string, network, image string, ports []provi
 const nobody = "65534:65534"
 
 // BalancerFiles returns the files that make a machine run a load balancer instead of systemd.
-func BalancerFiles(n provider.Node, cfg loadbalancer.Config) ([]nodespec.File, error) {
+func BalancerFiles(n cluster.Node, cfg loadbalancer.Config) ([]nodespec.File, error) {
 	kind := BalancerKind(n)
 	text, err := kind.Render(cfg)
 	if err != nil {

@@ -12,10 +12,8 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/spec/pki"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // ExpiryWarning is how long before a certificate expires kluster starts to warn.
@@ -51,10 +49,10 @@ func (e Expiry) Advice() string { return "renew it: kluster certs renew --cluste
 // First returns the most urgent certificate expiry among the nodes. The nodes need not be
 // running. Of the certificates that kubeadm manages, only the API server's is checked, because
 // kubeadm renews them all together.
-func First(ctx context.Context, p provider.Provider, nodes []provider.Node) Expiry {
+func First(ctx context.Context, nodes []cluster.Node) Expiry {
 	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
-	found := xslices.ParallelMap(nodes, func(n provider.Node) []Expiry { return expiriesOf(ctx, p, n) })
+	found := xslices.ParallelMap(nodes, func(n cluster.Node) []Expiry { return expiriesOf(ctx, n) })
 	var first Expiry
 	for _, e := range slices.Concat(found...) {
 		if first.At.IsZero() || e.Fatal() && !first.Fatal() || e.Fatal() == first.Fatal() && e.At.Before(first.At) {
@@ -66,10 +64,10 @@ func First(ctx context.Context, p provider.Provider, nodes []provider.Node) Expi
 
 // expiriesOf returns the expiry times of a node's certificates. It skips unreadable certificates,
 // because the result is only used for a warning and must not fail the command.
-func expiriesOf(ctx context.Context, p provider.Provider, n provider.Node) (all []Expiry) {
-	files, _ := innode.ReadTree(ctx, p, n.ID, path.Dir(pki.KubeletClientPEM))
-	if cluster.IsControlPlane(n) {
-		server, _ := innode.ReadTree(ctx, p, n.ID, pki.APIServerCert)
+func expiriesOf(ctx context.Context, n cluster.Node) (all []Expiry) {
+	files, _ := n.ReadTree(ctx, path.Dir(pki.KubeletClientPEM))
+	if n.IsControlPlane() {
+		server, _ := n.ReadTree(ctx, pki.APIServerCert)
 		files = append(files, server...)
 	}
 	byName := map[string]nodespec.File{}
@@ -89,15 +87,15 @@ func expiriesOf(ctx context.Context, p provider.Provider, n provider.Node) (all 
 }
 
 // All returns the FirstExpiry of each cluster that has certificates.
-func All(ctx context.Context, p provider.Provider) ([]Expiry, error) {
-	names, err := cluster.Names(ctx, p)
+func All(ctx context.Context, env *cluster.Env) ([]Expiry, error) {
+	names, err := cluster.Names(ctx, env)
 	var all []Expiry
 	for _, name := range names {
-		machines, err := cluster.Machines(ctx, p, name)
+		machines, err := cluster.Machines(ctx, env, name)
 		if err != nil {
 			return nil, err
 		}
-		if first := First(ctx, p, slices.DeleteFunc(machines, cluster.IsLoadBalancer)); !first.At.IsZero() {
+		if first := First(ctx, slices.DeleteFunc(machines, cluster.Node.IsLoadBalancer)); !first.At.IsZero() {
 			all = append(all, first)
 		}
 	}

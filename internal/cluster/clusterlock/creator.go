@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/host"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -74,10 +75,10 @@ const BuildLabel = "io.kluster.build"
 
 // HoldBuild returns labels that mark a temporary build container as in use by this process. It
 // renews the container's lease until release is called.
-func HoldBuild(ctx context.Context, p provider.Provider) (labels map[string]string, release func(), err error) {
+func HoldBuild(ctx context.Context, env *cluster.Env) (labels map[string]string, release func(), err error) {
 	if labels, err = HolderLabels(); err != nil {
 		return nil, nil, err
 	}
 	labels[BuildLabel] = rand.Text()
-	return labels, Hold(ctx, p, provider.Selector{BuildLabel: labels[BuildLabel]}, nil), nil
+	return labels, Hold(ctx, env, provider.Selector{BuildLabel: labels[BuildLabel]}, nil), nil
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -75,7 +75,7 @@ func expiry() string { return time.Now().Add(LeaseTime).UTC().Format(time.RFC333
 
 // HolderOf returns the process that holds a container, or nil if the process has exited or its
 // lease has expired.
-func HolderOf(ctx context.Context, p provider.Provider, n provider.Node) (*Holder, error) {
+func HolderOf(ctx context.Context, n cluster.Node) (*Holder, error) {
 	self, err := ThisProcess()
 	if err != nil {
 		return nil, err
@@ -91,14 +91,14 @@ func HolderOf(ctx context.Context, p provider.Provider, n provider.Node) (*Holde
 		}
 		return h, nil
 	}
-	h.Until, err = leaseOf(ctx, p, n)
+	h.Until, err = leaseOf(ctx, n)
 	if err != nil || time.Now().After(h.Until) {
 		return nil, err
 	}
 	return h, nil
 }
 
-func leaseOf(ctx context.Context, p provider.Provider, n provider.Node) (time.Time, error) {
+func leaseOf(ctx context.Context, n cluster.Node) (time.Time, error) {
 	if !n.HeldUntil.IsZero() { // the provider renews this lease
 		return n.HeldUntil, nil
 	}
@@ -106,7 +106,7 @@ func leaseOf(ctx context.Context, p provider.Provider, n provider.Node) (time.Ti
 	if err != nil {
 		return time.Time{}, nil // without a lease, it has expired
 	}
-	renewal, err := innode.ReadFile(ctx, p, n.ID, leaseFile)
+	renewal, err := n.ReadFile(ctx, leaseFile)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return until, fmt.Errorf("reading the lease of %s: %w", n.Name, err)
 	}
@@ -120,12 +120,12 @@ func leaseOf(ctx context.Context, p provider.Provider, n provider.Node) (time.Ti
 // Hold renews the leases of the containers that match sel until release is called. Renewal
 // continues after ctx is canceled, because a rollback also needs the leases. If no container
 // matches, Hold calls the optional callback lost().
-func Hold(ctx context.Context, p provider.Provider, sel provider.Selector, lost func()) (release func()) {
+func Hold(ctx context.Context, env *cluster.Env, sel provider.Selector, lost func()) (release func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var renewing sync.WaitGroup
 	renewing.Go(func() {
 		for wait.For(ctx, RenewEvery) {
-			if renew(ctx, p, sel) && lost != nil {
+			if renew(ctx, env, sel) && lost != nil {
 				lost()
 			}
 		}
@@ -138,13 +138,13 @@ func Hold(ctx context.Context, p provider.Provider, sel provider.Selector, lost 
 
 // renew extends the leases of the containers that match sel. gone is true if none match. Errors are
 // ignored, because renew is called periodically.
-func renew(ctx context.Context, p provider.Provider, sel provider.Selector) (gone bool) {
+func renew(ctx context.Context, env *cluster.Env, sel provider.Selector) (gone bool) {
 	ctx, cancel := context.WithTimeout(ctx, LeaseTime)
 	defer cancel()
-	nodes, err := p.Nodes(ctx, sel)
+	nodes, err := env.Select(ctx, sel)
 	for _, n := range nodes {
 		if n.HeldUntil.IsZero() {
-			_ = innode.PutFiles(ctx, p, n, nodespec.File{Path: leaseFile, Mode: 0o644, Data: []byte(expiry())})
+			_ = n.PutFiles(ctx, nodespec.File{Path: leaseFile, Mode: 0o644, Data: []byte(expiry())})
 		}
 	}
 	return err == nil && len(nodes) == 0

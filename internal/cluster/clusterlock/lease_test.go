@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
@@ -18,13 +19,13 @@ func TestHolderOnAnotherHost(t *testing.T) {
 	other.Boot = "another"
 	env := clustertest.Env(t, clustertest.Engine(t))
 	for left, want := range map[time.Duration]bool{time.Hour: true, -time.Hour: false} {
-		held := func(role nodespec.Role) []provider.Node {
-			return []provider.Node{{HeldUntil: time.Now().Add(left), Labels: map[string]string{nodespec.LabelRole: string(role), nodespec.LabelCreator: other.String()}}}
+		held := func(role nodespec.Role) []cluster.Node {
+			return []cluster.Node{{Env: env, Node: provider.Node{HeldUntil: time.Now().Add(left), Labels: map[string]string{nodespec.LabelRole: string(role), nodespec.LabelCreator: other.String()}}}}
 		}
 		if state, _, err := clusterstate.StateOf(t.Context(), env.Provider, held(nodespec.RoleLoadBalancer)); err != nil || (state == clusterstate.CreateRuns) != want {
 			t.Errorf("held for %v: the create is in state %v, %v", left, state, err)
 		}
-		if now, err := clusterlock.Underway(t.Context(), env.Provider, held(nodespec.RoleLock)); err != nil || (now != nil) != want || want && now.By.Until.IsZero() {
+		if now, err := clusterlock.Underway(t.Context(), held(nodespec.RoleLock)); err != nil || (now != nil) != want || want && now.By.Until.IsZero() {
 			t.Errorf("held for %v: under way is %+v, %v", left, now, err)
 		}
 	}
@@ -48,14 +49,14 @@ func TestLeaseEndsAtTheLaterOfLabelAndFile(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			engine := clustertest.Engine(t)
 			labels := map[string]string{nodespec.LabelCreator: other.String(), clusterlock.LeaseLabel: tc.label}
-			lock, err := engine.CreateNode(t.Context(), provider.NodeSpec{Name: "lock", Image: clustertest.Image, Labels: labels, NoNetwork: true})
+			lock, err := clustertest.Env(t, engine).CreateNode(t.Context(), provider.NodeSpec{Name: "lock", Image: clustertest.Image, Labels: labels, NoNetwork: true})
 			if err != nil {
 				t.Fatal(err)
 			}
 			if err := engine.WriteFile(lock.ID, "/.kluster-lease", []byte(tc.file)); err != nil {
 				t.Fatal(err)
 			}
-			holder, err := clusterlock.HolderOf(t.Context(), engine, lock)
+			holder, err := clusterlock.HolderOf(t.Context(), lock)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -66,13 +66,13 @@ var ErrLockLost = errors.New("lost the cluster lock: the cluster was deleted, or
 // Acquire acquires the cluster's lock and holds it until unlock is called. It takes over the lock if
 // the previous holder has died. The returned context is canceled if the lock is lost. On error,
 // Lock returns ctx itself and a no-op unlock function.
-func Acquire(ctx context.Context, env *cluster.Env, w changespec.Kind, cluster string, nodes []provider.Node) (locked context.Context, unlock func(), err error) {
+func Acquire(ctx context.Context, env *cluster.Env, w changespec.Kind, cluster string, nodes []cluster.Node) (locked context.Context, unlock func(), err error) {
 	id := rand.Text()
-	if err := takeLock(ctx, env, w, cluster, id, nodes[0]); err != nil {
+	if err := takeLock(ctx, w, cluster, id, nodes[0]); err != nil {
 		return ctx, func() {}, err
 	}
 	locked, cancel := context.WithCancelCause(ctx)
-	release := Hold(ctx, env.Provider, provider.Selector{nodespec.LabelCluster: cluster, LockLabel: id}, func() { cancel(ErrLockLost) })
+	release := Hold(ctx, env, provider.Selector{nodespec.LabelCluster: cluster, LockLabel: id}, func() { cancel(ErrLockLost) })
 	return locked, func() {
 		release()
 		Remove(ctx, env, cluster, id)
@@ -80,7 +80,7 @@ func Acquire(ctx context.Context, env *cluster.Env, w changespec.Kind, cluster s
 	}, nil
 }
 
-func takeLock(ctx context.Context, env *cluster.Env, w changespec.Kind, clusterName, id string, like provider.Node) error {
+func takeLock(ctx context.Context, w changespec.Kind, clusterName, id string, like cluster.Node) error {
 	labels, err := HolderLabels()
 	if err != nil {
 		return err
@@ -91,11 +91,11 @@ func takeLock(ctx context.Context, env *cluster.Env, w changespec.Kind, clusterN
 		LockLabel: id, LockWorkLabel: w.Name,
 	})
 	for began := time.Now(); ; {
-		_, err = env.Provider.CreateNode(ctx, provider.NodeSpec{Name: Name(clusterName), Image: like.Image, Labels: labels, NoNetwork: true})
+		_, err = like.Env.CreateNode(ctx, provider.NodeSpec{Name: Name(clusterName), Image: like.Image, Labels: labels, NoNetwork: true})
 		if !errors.Is(err, provider.ErrNameTaken) || time.Since(began) > RaceTime {
 			break
 		}
-		if held, err := Sweep(ctx, env, clusterName); err != nil {
+		if held, err := Sweep(ctx, like.Env, clusterName); err != nil {
 			return err
 		} else if held != nil {
 			return held
@@ -105,7 +105,7 @@ func takeLock(ctx context.Context, env *cluster.Env, w changespec.Kind, clusterN
 	if err == nil {
 		return nil
 	}
-	Remove(ctx, env, clusterName, id) // an interrupted call may still have created the lock
+	Remove(ctx, like.Env, clusterName, id) // an interrupted call may still have created the lock
 	err = fmt.Errorf("locking cluster %q: %w; nothing was changed", clusterName, err)
 	switch {
 	case errors.Is(err, provider.ErrNameTaken):
@@ -129,12 +129,12 @@ func Remove(ctx context.Context, env *cluster.Env, clusterName, id string) {
 // Sweep removes locks whose process has died. It checks the named cluster, or all clusters if
 // the name is empty. If a live process holds a lock, the returned LockedError describes it.
 func Sweep(ctx context.Context, env *cluster.Env, cluster string) (held *LockedError, err error) {
-	locks, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleLock)})
+	locks, err := env.Select(ctx, provider.Selector{nodespec.LabelCluster: cluster, nodespec.LabelRole: string(nodespec.RoleLock)})
 	if err != nil {
 		return nil, err
 	}
 	for i, lock := range locks {
-		switch now, err := Underway(ctx, env.Provider, locks[i:i+1]); {
+		switch now, err := Underway(ctx, locks[i:i+1]); {
 		case err != nil:
 			return nil, err
 		case now != nil:
@@ -152,12 +152,12 @@ func Sweep(ctx context.Context, env *cluster.Env, cluster string) (held *LockedE
 
 // Underway looks for a cluster lock among the given containers. It returns a LockedError if a live
 // process holds the lock, and nil otherwise.
-func Underway(ctx context.Context, p provider.Provider, nodes []provider.Node) (*LockedError, error) {
-	lock, ok := xslices.Find(nodes, cluster.IsLock)
+func Underway(ctx context.Context, nodes []cluster.Node) (*LockedError, error) {
+	lock, ok := xslices.Find(nodes, cluster.Node.IsLock)
 	if !ok {
 		return nil, nil
 	}
-	by, err := HolderOf(ctx, p, lock)
+	by, err := HolderOf(ctx, lock)
 	if by == nil {
 		return nil, err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -21,22 +20,22 @@ const ChangingFile = "/etc/kluster/changing"
 
 // MarkChanging writes the name of the operation that stopped a node's kubelet, such as "remove", to a
 // file on the node. An empty name clears the file.
-func MarkChanging(ctx context.Context, p provider.Provider, n provider.Node, work string) error {
-	return innode.PutFiles(ctx, p, n, nodespec.File{Path: ChangingFile, Mode: 0o644, Data: []byte(work)})
+func MarkChanging(ctx context.Context, n cluster.Node, work string) error {
+	return n.PutFiles(ctx, nodespec.File{Path: ChangingFile, Mode: 0o644, Data: []byte(work)})
 }
 
 // Unfinished returns the name of the operation that left a node partly changed. It returns "" if
 // there is no such operation. The caller must hold the cluster's lock.
-func Unfinished(ctx context.Context, p provider.Provider, n provider.Node) (string, error) {
-	if cluster.IsLoadBalancer(n) {
+func Unfinished(ctx context.Context, n cluster.Node) (string, error) {
+	if n.IsLoadBalancer() {
 		return "", nil
 	}
 	if n.Labels[AddedLabel] != "" {
-		if err := p.Stat(ctx, n.ID, nodespec.JoinedFile); errors.Is(err, provider.ErrNotFound) {
+		if err := n.Env.Provider.Stat(ctx, n.ID, nodespec.JoinedFile); errors.Is(err, provider.ErrNotFound) {
 			return changespec.Add.Name, nil
 		}
 	}
-	work, err := innode.ReadFile(ctx, p, n.ID, ChangingFile)
+	work, err := n.ReadFile(ctx, ChangingFile)
 	if errors.Is(err, provider.ErrNotFound) {
 		return "", nil
 	}

@@ -38,9 +38,9 @@ func (e *ExistsError) ExitCode() int { return failure.CodeHost }
 
 // LostName returns the error to report when a new cluster's first container has a name conflict. If
 // another process is creating the same cluster, the error identifies that process.
-func LostName(ctx context.Context, p provider.Provider, name string, taken error) error {
+func LostName(ctx context.Context, env *cluster.Env, name string, taken error) error {
 	for began := time.Now(); time.Since(began) < clusterlock.RaceTime && wait.For(ctx, clusterlock.RacePoll); {
-		if _, err := DeadCreations(ctx, p, name); err != nil {
+		if _, err := DeadCreations(ctx, env, name); err != nil {
 			return err
 		}
 	}
@@ -49,14 +49,14 @@ func LostName(ctx context.Context, p provider.Provider, name string, taken error
 
 // DeadCreations returns the creation IDs of abandoned attempts to create the named cluster. It
 // returns an *ExistsError if the cluster exists or is being created.
-func DeadCreations(ctx context.Context, p provider.Provider, name string) ([]string, error) {
-	creations, err := creations(ctx, p, name)
+func DeadCreations(ctx context.Context, env *cluster.Env, name string) ([]string, error) {
+	creations, err := creations(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
 	var dead []string
 	for id, nodes := range creations {
-		state, by, err := StateOf(ctx, p, nodes)
+		state, by, err := StateOf(ctx, env.Provider, nodes)
 		if err != nil {
 			return nil, err
 		}
@@ -75,7 +75,7 @@ func DeadCreations(ctx context.Context, p provider.Provider, name string) ([]str
 // ClearName removes the leftovers of abandoned attempts to create the named cluster. It does not
 // affect an attempt that is still running.
 func ClearName(ctx context.Context, env *cluster.Env, name string) error {
-	dead, err := DeadCreations(ctx, env.Provider, name)
+	dead, err := DeadCreations(ctx, env, name)
 	if err != nil {
 		return err
 	}
@@ -91,19 +91,19 @@ func ClearName(ctx context.Context, env *cluster.Env, name string) error {
 
 // creations groups a cluster's machines by creation ID, which is unique to each attempt to create
 // the cluster. If an attempt left only a network, its ID maps to nil.
-func creations(ctx context.Context, p provider.Provider, name string) (map[string][]provider.Node, error) {
+func creations(ctx context.Context, env *cluster.Env, name string) (map[string][]cluster.Node, error) {
 	sel := provider.Selector{nodespec.LabelCluster: name}
 	// List networks first. A concurrent "kluster create" creates a container and then the network.
 	// If we listed containers first, we could see only the network and mistake it for a leftover.
-	nets, err := p.Networks(ctx, sel)
+	nets, err := env.Provider.Networks(ctx, sel)
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := p.Nodes(ctx, sel)
+	nodes, err := env.Select(ctx, sel)
 	if err != nil {
 		return nil, err
 	}
-	byID := map[string][]provider.Node{}
+	byID := map[string][]cluster.Node{}
 	for _, n := range nets {
 		byID[n.Labels[nodespec.LabelCreation]] = nil
 	}
@@ -131,7 +131,7 @@ const (
 
 // StateOf returns the creation state of a cluster's machines. If creation is still in progress, it
 // also returns the creating process.
-func StateOf(ctx context.Context, p provider.Provider, nodes []provider.Node) (CreateState, *clusterlock.Holder, error) {
+func StateOf(ctx context.Context, p provider.Provider, nodes []cluster.Node) (CreateState, *clusterlock.Holder, error) {
 	if len(nodes) == 0 {
 		return CreateNone, nil, nil
 	}
@@ -142,14 +142,14 @@ func StateOf(ctx context.Context, p provider.Provider, nodes []provider.Node) (C
 	if made {
 		return CreateDone, nil, nil
 	}
-	i := slices.IndexFunc(nodes, cluster.IsLoadBalancer) // its lease shows if "kluster create" is alive
+	i := slices.IndexFunc(nodes, cluster.Node.IsLoadBalancer) // its lease shows if "kluster create" is alive
 	if i < 0 {
-		i = slices.IndexFunc(nodes, cluster.IsMachine)
+		i = slices.IndexFunc(nodes, cluster.Node.IsMachine)
 	}
 	if i < 0 {
 		return CreateAbandoned, nil, nil
 	}
-	by, err := clusterlock.HolderOf(ctx, p, nodes[i])
+	by, err := clusterlock.HolderOf(ctx, nodes[i])
 	if by == nil {
 		return CreateAbandoned, nil, err
 	}
@@ -158,10 +158,10 @@ func StateOf(ctx context.Context, p provider.Provider, nodes []provider.Node) (C
 
 // IsMade reports whether cluster creation completed. The last step of creation writes a marker file
 // on the control planes, and IsMade checks for that file.
-func IsMade(ctx context.Context, p provider.Provider, nodes []provider.Node) (bool, error) {
+func IsMade(ctx context.Context, p provider.Provider, nodes []cluster.Node) (bool, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, cluster.InspectTimeout, fmt.Errorf("the container engine did not respond within %v", cluster.InspectTimeout))
 	defer cancel()
-	for _, n := range xslices.Filter(nodes, cluster.IsControlPlane) {
+	for _, n := range xslices.Filter(nodes, cluster.Node.IsControlPlane) {
 		if err := p.Stat(ctx, n.ID, nodespec.ReadyFile); !errors.Is(err, provider.ErrNotFound) {
 			return err == nil, err
 		}

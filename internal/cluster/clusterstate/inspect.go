@@ -6,19 +6,18 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // List describes all clusters, sorted by name. If a cluster cannot be inspected, List prints a note
 // and continues.
 func List(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
-	names, err := cluster.Names(ctx, env.Provider)
+	names, err := cluster.Names(ctx, env)
 	if err != nil {
 		return nil, err
 	}
 	infos := make([]cluster.Info, 0, len(names))
 	for _, name := range names {
-		info, err := Inspect(ctx, env.Provider, name)
+		info, err := Inspect(ctx, env, name)
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
@@ -31,9 +30,9 @@ func List(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
 }
 
 // Inspect describes one cluster. On error, it also returns the information gathered so far.
-func Inspect(ctx context.Context, p provider.Provider, name string) (cluster.Info, error) {
+func Inspect(ctx context.Context, env *cluster.Env, name string) (cluster.Info, error) {
 	info := cluster.Info{Name: name, State: "unknown", Nodes: []cluster.NodeInfo{}}
-	nodes, err := cluster.Machines(ctx, p, name)
+	nodes, err := cluster.Machines(ctx, env, name)
 	if err != nil {
 		return info, err
 	}
@@ -44,18 +43,18 @@ func Inspect(ctx context.Context, p provider.Provider, name string) (cluster.Inf
 	if f, err := cluster.FactsOf(nodes); err == nil {
 		info.Kubernetes, info.Ephemeral, info.CNI = f.Kubernetes, f.Ephemeral, f.CNI
 	}
-	access, err := p.Access(ctx)
+	access, err := env.Provider.Access(ctx)
 	if err != nil {
 		return info, err
 	}
 	info.Server, _ = cluster.ServerOf(nodes, access) // "" without a load balancer
-	info.Created = slices.MinFunc(nodes, func(a, b provider.Node) int { return a.Created.Compare(b.Created) }).Created
-	info.Nodes = cluster.DescribeLive(ctx, p, nodes)
+	info.Created = slices.MinFunc(nodes, func(a, b cluster.Node) int { return a.Created.Compare(b.Created) }).Created
+	info.Nodes = cluster.DescribeLive(ctx, nodes)
 	info.Runtime = cluster.RuntimesOf(info.Nodes)
-	if i := slices.IndexFunc(nodes, cluster.IsControlPlane); i >= 0 {
+	if i := slices.IndexFunc(nodes, cluster.Node.IsControlPlane); i >= 0 {
 		info.Kubernetes = cmp.Or(info.Nodes[i].KubernetesVersion, info.Kubernetes)
 	}
-	state, _, err := StateOf(ctx, p, nodes)
+	state, _, err := StateOf(ctx, env.Provider, nodes)
 	if err != nil {
 		return info, err
 	}

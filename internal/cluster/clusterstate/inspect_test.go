@@ -32,7 +32,7 @@ func TestStatusThroughLifecycle(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p).Provider, "c"); err != nil || info.State != want || len(info.Nodes) != 3 {
+			if info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p), "c"); err != nil || info.State != want || len(info.Nodes) != 3 {
 				t.Errorf("got %+v, %v; want %s", info, err, want)
 			}
 		})
@@ -49,7 +49,7 @@ func TestStatusOfAPausedCluster(t *testing.T) {
 		if err := p.PauseNode(t.Context(), step.node); err != nil {
 			t.Fatal(err)
 		}
-		if info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p).Provider, "c"); err != nil || info.State != step.want {
+		if info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p), "c"); err != nil || info.State != step.want {
 			t.Errorf("with %s paused: %s, %v; want %s", step.node, info.State, err, step.want)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -67,19 +66,19 @@ var refusals = map[State]struct{ is, next string }{
 // Check returns an error with exit status 4 unless the cluster is in an accepted state. The
 // Running state is always accepted. CheckState makes as few provider calls as possible and never
 // contacts the API server.
-func Check(ctx context.Context, p provider.Provider, name string, accepted []State) error {
+func Check(ctx context.Context, env *cluster.Env, name string, accepted []State) error {
 	refuses := func(s State) bool { return s != Running && !slices.Contains(accepted, s) }
 	if !slices.ContainsFunc(States, refuses) {
 		return nil
 	}
-	all, err := p.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name})
+	all, err := env.Select(ctx, provider.Selector{nodespec.LabelCluster: name})
 	if err != nil {
 		return err
 	}
-	machines := xslices.Filter(all, cluster.IsMachine)
-	state := machineState(ctx, p, machines)
+	machines := xslices.Filter(all, cluster.Node.IsMachine)
+	state := machineState(ctx, machines)
 	if refuses(state) || refuses(Locked) { // check the lock first: its holder may change the state
-		switch now, err := clusterlock.Underway(ctx, p, all); {
+		switch now, err := clusterlock.Underway(ctx, all); {
 		case err != nil:
 			return err
 		case now != nil:
@@ -87,7 +86,7 @@ func Check(ctx context.Context, p provider.Provider, name string, accepted []Sta
 		}
 	}
 	if refuses(state) || refuses(Creating) || refuses(Incomplete) {
-		switch create, by, err := StateOf(ctx, p, machines); {
+		switch create, by, err := StateOf(ctx, env.Provider, machines); {
 		case err != nil:
 			return err
 		case create == CreateRuns && refuses(Creating):
@@ -105,7 +104,7 @@ func Check(ctx context.Context, p provider.Provider, name string, accepted []Sta
 }
 
 // statusOf returns the state that "kluster get clusters" shows.
-func statusOf(create CreateState, machines []provider.Node) State {
+func statusOf(create CreateState, machines []cluster.Node) State {
 	switch create {
 	case CreateRuns:
 		return Creating
@@ -130,13 +129,13 @@ func statusOf(create CreateState, machines []provider.Node) State {
 }
 
 // machineState is like statusOf, but also distinguishes Stopping and Unreachable from Degraded.
-func machineState(ctx context.Context, p provider.Provider, machines []provider.Node) State {
+func machineState(ctx context.Context, machines []cluster.Node) State {
 	if state := statusOf(CreateDone, machines); state != Degraded {
 		return state
 	}
-	up := xslices.Filter(machines, cluster.IsRunning)
+	up := xslices.Filter(machines, cluster.Node.IsRunning)
 	// The load balancer stops first, so check for a shutdown in progress only if it is down.
-	if len(up) > 0 && !slices.ContainsFunc(up, cluster.IsLoadBalancer) && IsShuttingDown(ctx, p, up[0]) {
+	if len(up) > 0 && !slices.ContainsFunc(up, cluster.Node.IsLoadBalancer) && IsShuttingDown(ctx, up[0]) {
 		return Stopping
 	}
 	front, _, err := cluster.APIPort(machines)
@@ -148,18 +147,18 @@ func machineState(ctx context.Context, p provider.Provider, machines []provider.
 
 // countControlPlanes counts the control plane nodes. It skips nodes that never ran, because they
 // are not etcd members.
-func countControlPlanes(nodes []provider.Node) int {
-	return len(xslices.Filter(nodes, func(n provider.Node) bool { return cluster.IsControlPlane(n) && n.State != provider.StateCreated }))
+func countControlPlanes(nodes []cluster.Node) int {
+	return len(xslices.Filter(nodes, func(n cluster.Node) bool { return n.IsControlPlane() && n.State != provider.StateCreated }))
 }
 
 // IsShuttingDown reports whether systemd is shutting down in a node that is still running. This
 // happens after an interrupted "kluster stop".
-func IsShuttingDown(ctx context.Context, p provider.Provider, n provider.Node) bool {
+func IsShuttingDown(ctx context.Context, n cluster.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
-	if p.Stat(ctx, n.ID, nodespec.BootedFile) != nil {
+	if n.Env.Provider.Stat(ctx, n.ID, nodespec.BootedFile) != nil {
 		return false // running a command in a booting node would break its cgroup hierarchy
 	}
-	out, _ := innode.Output(ctx, p, n, "systemctl", "is-system-running") // exits with status 1 in every state except "running"
+	out, _ := n.Output(ctx, "systemctl", "is-system-running") // exits with status 1 in every state except "running"
 	return strings.TrimSpace(out) == "stopping"
 }

@@ -227,7 +227,7 @@ func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 	case strings.HasPrefix(line, "kluster-node runtime record "):
 		return s.nodeConf(ctx, n, cmd.Args[3], cmd.Args[4])
 	case line == "kluster-node runtime restore":
-		nodeConf, err := cluster.NodeConf(ctx, s.Env.Provider, n)
+		nodeConf, err := s.Env.Attach(n).Config(ctx)
 		if err != nil {
 			return 1
 		}
@@ -240,7 +240,7 @@ func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 }
 
 func (s *Cluster) nodeConf(ctx context.Context, n provider.Node, name, oci string) int {
-	nodeConf, err := cluster.NodeConf(ctx, s.Provider, n)
+	nodeConf, err := s.Env.Attach(n).Config(ctx)
 	nodeConf.Runtime, nodeConf.OCIRuntime = name, oci
 	if err != nil || s.Fake.WriteFile(n.ID, nodespec.NodeFile, encode.JSON(nodeConf)) != nil {
 		return 1

@@ -18,11 +18,11 @@ func AnswerEtcd(ctx context.Context, p provider.Provider, request agentapi.Reque
 	if call == nil {
 		return agentapi.Reply{}
 	}
-	machines, err := cluster.Existing(ctx, p, "c")
+	machines, err := cluster.Machines(ctx, cluster.New(p, cluster.Options{}), "c")
 	if err != nil {
 		return agentapi.Reply{Error: err.Error()}
 	}
-	nodes, err := apiservers.Members(ctx, p, xslices.Filter(machines, cluster.IsControlPlane))
+	nodes, err := apiservers.Members(ctx, xslices.Filter(machines, cluster.Node.IsControlPlane))
 	if err != nil {
 		return agentapi.Reply{Error: err.Error()}
 	}
@@ -30,7 +30,7 @@ func AnswerEtcd(ctx context.Context, p provider.Provider, request agentapi.Reque
 	var reply agentapi.Reply
 	for i, n := range nodes {
 		reply.Etcd.Members = append(reply.Etcd.Members, agentapi.EtcdMember{ID: uint64(i + 1), Name: n.Name})
-		isDown := !cluster.IsRunning(n.Node) || slices.Contains(lost, n.Name)
+		isDown := !n.IsRunning() || slices.Contains(lost, n.Name)
 		if isDown && slices.Contains(n.Addrs, call.At) {
 			return agentapi.Reply{Error: "cannot connect to etcd"}
 		}

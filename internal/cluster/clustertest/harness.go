@@ -26,7 +26,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -205,7 +204,7 @@ func (a Archive) Digest() string { return string(a) }
 
 // WriteTo implements nodeimages.Archive.
 func (a Archive) WriteTo(w io.Writer) (int64, error) {
-	stream, err := innode.TarOf([]nodespec.File{{Path: "/index.json", Mode: 0o644, Data: []byte(a)}}, time.Unix(0, 0))
+	stream, err := cluster.TarOf([]nodespec.File{{Path: "/index.json", Mode: 0o644, Data: []byte(a)}}, time.Unix(0, 0))
 	if err != nil {
 		return 0, err
 	}
@@ -255,4 +254,24 @@ func RefusedBy(t *testing.T, err error, words string) {
 func InBubble(t *testing.T, name string, f func(t *testing.T)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) { synctest.Test(t, f) })
+}
+
+// Open opens the cluster "c".
+func Open(t *testing.T, env *cluster.Env) *cluster.Cluster {
+	t.Helper()
+	c, err := cluster.Open(t.Context(), env, "c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// Connect opens the cluster "c" with its clients.
+func Connect(t *testing.T, env *cluster.Env) *cluster.Cluster {
+	t.Helper()
+	c := Open(t, env)
+	if err := c.Connect(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return c
 }

@@ -13,48 +13,43 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/kluster-project/kluster/internal/base/steps"
-	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // RefuseDrain returns an error if the node's pods cannot be evicted.
-func (d *Node) RefuseDrain(ctx context.Context) error {
+func (d *Drain) RefuseDrain(ctx context.Context) error {
 	return steps.InOrder(ctx, d.LosesPods, d.checkBudgets)
 }
 
 // CheckReady checks that the node is running and Ready.
-func (d *Node) CheckReady(ctx context.Context, clusterName string) error {
-	if d.Machine.State != provider.StateRunning {
-		return cluster.PreconditionError(fmt.Errorf("the node is %s", d.Machine.State), "start the node first; to see which nodes are running, run: kluster get nodes")
+func (d *Drain) CheckReady(ctx context.Context) error {
+	if d.Node.State != provider.StateRunning {
+		return cluster.PreconditionError(fmt.Errorf("the node is %s", d.Node.State), "start the node first; to see which nodes are running, run: kluster get nodes")
 	}
-	n, err := d.Object(ctx)
+	n, err := d.NodeObject(ctx, d.Node.Name)
 	if err != nil {
 		return err
 	}
 	if why := apicall.NotReady(n); why != "" {
 		return cluster.PreconditionError(fmt.Errorf("the node is not Ready: %s", why),
-			"check the kubelet's log: kluster logs %s --cluster %s", d.Machine.Name, clusterName)
+			"check the kubelet's log: kluster logs %s --cluster %s", d.Node.Name, d.Name)
 	}
 	return nil
 }
 
-func (d *Node) controlPlanes() []provider.Node {
-	return xslices.Filter(d.Cluster, cluster.IsControlPlane)
-}
-
 // IsHAControlPlane reports whether the node is one of several control planes.
-func (d *Node) IsHAControlPlane() bool {
-	return cluster.IsControlPlane(d.Machine) && len(d.controlPlanes()) > 1
+func (d *Drain) IsHAControlPlane() bool {
+	return d.Node.IsControlPlane() && len(d.ControlPlanes()) > 1
 }
 
 // CanDrain is false if the node is stopped or its kubelet is not responding, so that pods would never terminate.
-func (d *Node) CanDrain(ctx context.Context) bool {
-	if !cluster.IsRunning(d.Machine) {
+func (d *Drain) CanDrain(ctx context.Context) bool {
+	if !d.Node.IsRunning() {
 		return false
 	}
-	n, err := d.Object(ctx)
+	n, err := d.NodeObject(ctx, d.Node.Name)
 	return err == nil && slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionUnknown
 	})
@@ -65,7 +60,7 @@ var ErrWouldBeLost = errors.New("would be lost")
 
 // LosesPods returns an error if a drain would evict pods that no controller recreates, unless Force
 // is set.
-func (d *Node) LosesPods(ctx context.Context) error {
+func (d *Drain) LosesPods(ctx context.Context) error {
 	if d.Force {
 		return nil
 	}
@@ -87,7 +82,7 @@ func (d *Node) LosesPods(ctx context.Context) error {
 }
 
 // isBeingDeleted reports whether the user has deleted a pod or its namespace.
-func (d *Node) isBeingDeleted(ctx context.Context, p corev1.Pod) bool {
+func (d *Drain) isBeingDeleted(ctx context.Context, p corev1.Pod) bool {
 	if p.DeletionTimestamp != nil {
 		return true
 	}
@@ -96,7 +91,7 @@ func (d *Node) isBeingDeleted(ctx context.Context, p corev1.Pod) bool {
 }
 
 // checkBudgets checks that no PodDisruptionBudget blocks the drain permanently.
-func (d *Node) checkBudgets(ctx context.Context) error {
+func (d *Drain) checkBudgets(ctx context.Context) error {
 	pods, err := d.pods(ctx)
 	if err != nil {
 		return err
@@ -122,7 +117,7 @@ func (d *Node) checkBudgets(ctx context.Context) error {
 
 // strictBudget returns the name of a PodDisruptionBudget that blocks the eviction of p even when
 // all of the budget's pods are healthy. It returns "" if there is no such budget.
-func (d *Node) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
+func (d *Drain) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
 	list, err := apicall.Fetch(ctx, "listing PodDisruptionBudgets", func(ctx context.Context) (*policyv1.PodDisruptionBudgetList, error) {
 		return d.Client.PolicyV1().PodDisruptionBudgets(p.Namespace).List(ctx, metav1.ListOptions{})
 	})
@@ -139,7 +134,7 @@ func (d *Node) strictBudget(ctx context.Context, p corev1.Pod) (string, error) {
 	return "", nil
 }
 
-func (d *Node) undrainable(err error, pods []string) error {
+func (d *Drain) undrainable(err error, pods []string) error {
 	return cluster.PreconditionError(fmt.Errorf("pods cannot be evicted: %s: %w", strings.Join(pods, ", "), err),
 		"add replicas or relax the budget; to list budgets, run: kluster kubectl -- get pdb --all-namespaces")
 }

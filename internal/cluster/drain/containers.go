@@ -14,7 +14,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 )
@@ -59,17 +58,17 @@ func (c container) grace() time.Duration {
 
 // StopClients gracefully stops all containers except etcd. The API server stops last, because the
 // others may need it to shut down. The kubelet must be stopped.
-func (d *Node) StopClients(ctx context.Context, runtime cri.Runtime) error {
+func (d *Drain) StopClients(ctx context.Context, runtime cri.Runtime) error {
 	return d.stopInOrder(ctx, runtime, apiServer)
 }
 
 // StopContainers is like StopClients, and then stops etcd.
-func (d *Node) StopContainers(ctx context.Context, runtime cri.Runtime) error {
+func (d *Drain) StopContainers(ctx context.Context, runtime cri.Runtime) error {
 	return d.stopInOrder(ctx, runtime, apiServer, etcd)
 }
 
-func (d *Node) containers(ctx context.Context, runtime cri.Runtime) ([]container, error) {
-	out, err := innode.Output(ctx, d.Provider, d.Machine, runtime.Crictl("ps", "--output", "json")...)
+func (d *Drain) containers(ctx context.Context, runtime cri.Runtime) ([]container, error) {
+	out, err := d.Node.Output(ctx, runtime.Crictl("ps", "--output", "json")...)
 	if err != nil {
 		return nil, fmt.Errorf("listing containers: %w", err)
 	}
@@ -81,7 +80,7 @@ func (d *Node) containers(ctx context.Context, runtime cri.Runtime) ([]container
 }
 
 // stopInOrder stops all containers except the API server and etcd, and then the given ones of those two.
-func (d *Node) stopInOrder(ctx context.Context, runtime cri.Runtime, order ...string) error {
+func (d *Drain) stopInOrder(ctx context.Context, runtime cri.Runtime, order ...string) error {
 	running, err := d.containers(ctx, runtime)
 	if err != nil {
 		return err
@@ -93,7 +92,7 @@ func (d *Node) stopInOrder(ctx context.Context, runtime cri.Runtime, order ...st
 	var clients []container
 	servers := map[string][]container{}
 	for _, c := range running {
-		switch name := c.component(d.Machine.Name); {
+		switch name := c.component(d.Node.Name); {
 		case isDNS(c.Labels[namespaceLabel], c.Labels[podLabel]): // it answers from its cache
 			stopping.Go(func() error { return d.stopDNS(ctx, runtime, c, clientsStopped) })
 		case name == apiServer || name == etcd:
@@ -118,8 +117,8 @@ func (d *Node) stopInOrder(ctx context.Context, runtime cri.Runtime, order ...st
 	return stopping.Wait()
 }
 
-func (d *Node) stop(ctx context.Context, runtime cri.Runtime, c container) error {
-	name, grace := c.component(d.Machine.Name), c.grace()
+func (d *Drain) stop(ctx context.Context, runtime cri.Runtime, c container) error {
+	name, grace := c.component(d.Node.Name), c.grace()
 	if name == apiServer {
 		grace = apiServerGrace
 	}
@@ -127,14 +126,14 @@ func (d *Node) stop(ctx context.Context, runtime cri.Runtime, c container) error
 		return err
 	}
 	if slices.Contains(ready.Elected, name) {
-		ready.Cluster{Env: d.Env, Client: d.Client, Machines: d.Cluster}.ReleaseLeases(ctx, name)
+		ready.ReleaseLeases(ctx, d.Cluster, name)
 	}
 	return nil
 }
 
-func (d *Node) stopWithin(ctx context.Context, runtime cri.Runtime, c container, grace time.Duration) error {
+func (d *Drain) stopWithin(ctx context.Context, runtime cri.Runtime, c container, grace time.Duration) error {
 	seconds := strconv.Itoa(int(grace.Seconds()))
-	if err := d.Do(ctx, runtime.Crictl("--timeout=2m", "stop", "--timeout", seconds, c.ID)...); err != nil {
+	if err := d.Node.Run(ctx, runtime.Crictl("--timeout=2m", "stop", "--timeout", seconds, c.ID)...); err != nil {
 		return fmt.Errorf("stopping pod %s: %w", c.Labels[podLabel], err)
 	}
 	return nil

@@ -11,7 +11,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/traffic"
 	"github.com/kluster-project/kluster/internal/spec/cri"
-	"github.com/kluster-project/kluster/provider"
 )
 
 func isDNS(namespace, pod string) bool {
@@ -20,7 +19,7 @@ func isDNS(namespace, pod string) bool {
 
 // stopDNS stops CoreDNS, which keeps serving for five seconds. It ends sooner if no query can reach it: the
 // node's own containers have stopped, and no other node forwards to it.
-func (d *Node) stopDNS(ctx context.Context, runtime cri.Runtime, c container, clientsStopped <-chan struct{}) error {
+func (d *Drain) stopDNS(ctx context.Context, runtime cri.Runtime, c container, clientsStopped <-chan struct{}) error {
 	var shortcut sync.WaitGroup
 	defer shortcut.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -38,8 +37,8 @@ func (d *Node) stopDNS(ctx context.Context, runtime cri.Runtime, c container, cl
 	return d.stop(ctx, runtime, c)
 }
 
-func (d *Node) awaitUnused(ctx context.Context, c container) error {
-	others := xslices.Filter(d.Cluster, func(n provider.Node) bool { return n.Name != d.Machine.Name && cluster.IsRunning(n) })
+func (d *Drain) awaitUnused(ctx context.Context, c container) error {
+	others := xslices.Filter(d.Nodes(), func(n cluster.Node) bool { return n.Name != d.Node.Name && n.IsRunning() })
 	if len(others) == 0 {
 		return nil
 	}
@@ -48,5 +47,5 @@ func (d *Node) awaitUnused(ctx context.Context, c container) error {
 	if err != nil {
 		return err
 	}
-	return traffic.AwaitUnused(ctx, d.Env, d.Client, others, pod)
+	return traffic.AwaitUnused(ctx, d.Client, others, pod)
 }

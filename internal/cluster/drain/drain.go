@@ -9,35 +9,29 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/kubernetes"
 
-	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// Node is a cluster node to drain before an upgrade, a container runtime swap or removal.
-type Node struct {
-	*cluster.Env
-	Machine provider.Node
-	Cluster []provider.Node // all nodes of the cluster
-	Client  kubernetes.Interface
+// Drain takes a node out of service for an upgrade, a container runtime swap or its removal.
+type Drain struct {
+	*cluster.Cluster
+	Node cluster.Node
 	// Force allows evicting pods that have no controller.
 	Force bool
 	// Work is the reason for the drain, such as "upgrade". Cordon saves it in an annotation.
 	Work string
-	// StopsContainers is true if the caller calls StopContainers after Drain.
+	// StopsContainers is true if the caller calls StopContainers after Evict.
 	StopsContainers bool
 	// IsBroken, if set, reports whether the workload of one of the pods has replicas that will not
 	// become ready. A drain then stops waiting for the pods' budgets.
 	IsBroken func(context.Context, []corev1.Pod) bool
 
-	// Drained is true once Drain has evicted the pods.
+	// Drained is true once Evict has evicted the pods.
 	Drained bool
 	// HalfChanged is true if a failed rollback, or a killed upgrade of an earlier release, has left the node out of service.
 	HalfChanged bool
@@ -48,8 +42,8 @@ type Node struct {
 const cordonedFor = "kluster.dev/cordoned-for"
 
 // Cordon marks the node unschedulable, unless the user has done that or it has no Node object.
-func (d *Node) Cordon(ctx context.Context) error {
-	n, err := d.Object(ctx)
+func (d *Drain) Cordon(ctx context.Context) error {
+	n, err := d.NodeObject(ctx, d.Node.Name)
 	if err != nil || n.Spec.Unschedulable && n.Annotations[cordonedFor] == "" {
 		return apicall.Ignore(err, apierrors.IsNotFound)
 	}
@@ -57,56 +51,33 @@ func (d *Node) Cordon(ctx context.Context) error {
 }
 
 // Uncordon undoes Cordon, also that of a killed run of the same command.
-func (d *Node) Uncordon(ctx context.Context) error {
+func (d *Drain) Uncordon(ctx context.Context) error {
 	if left, err := d.Left(ctx); !left {
 		return apicall.Ignore(err, apierrors.IsNotFound)
 	}
 	return d.setCordon(ctx, nil, nil)
 }
 
-func (d *Node) setCordon(ctx context.Context, cordon, mark any) error {
-	return d.Patch(ctx, map[string]any{
+func (d *Drain) setCordon(ctx context.Context, cordon, mark any) error {
+	return d.PatchNode(ctx, d.Node.Name, map[string]any{
 		"spec":     map[string]any{"unschedulable": cordon},
 		"metadata": map[string]any{"annotations": map[string]any{cordonedFor: mark}},
 	})
 }
 
 // Left reports whether this command, or a killed run of it, has cordoned the node.
-func (d *Node) Left(ctx context.Context) (bool, error) {
-	n, err := d.Object(ctx)
+func (d *Drain) Left(ctx context.Context) (bool, error) {
+	n, err := d.NodeObject(ctx, d.Node.Name)
 	return err == nil && n.Annotations[cordonedFor] == d.Work, err
-}
-
-// Object returns the node's API object.
-func (d *Node) Object(ctx context.Context) (*corev1.Node, error) {
-	name := d.Machine.Name
-	return apicall.Fetch(ctx, "getting node "+name, func(ctx context.Context) (*corev1.Node, error) {
-		return d.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
-	})
-}
-
-// Patch applies a merge patch to the Node object. It retries transient errors, because the request
-// may go to the API server on the node that is being changed.
-func (d *Node) Patch(ctx context.Context, change map[string]any) error {
-	text := encode.JSON(change)
-	return apicall.Persist(ctx, "patching the Node object", func(ctx context.Context) error {
-		_, err := d.Client.CoreV1().Nodes().Patch(ctx, d.Machine.Name, types.MergePatchType, text, metav1.PatchOptions{})
-		return err
-	})
-}
-
-// Do runs a command in the node.
-func (d *Node) Do(ctx context.Context, args ...string) error {
-	return innode.Run(ctx, d.Provider, d.Machine, args...)
 }
 
 // Await waits until the kubelet has reported Ready after the given start time, with the expected
 // NodeInfo. The differs callback checks the NodeInfo: it describes a mismatch, or returns "". On a
 // control plane node, Await also waits for the API server.
-func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, differs func(corev1.NodeSystemInfo) string) error {
+func (d *Drain) Await(ctx context.Context, step status.Step, started time.Time, differs func(corev1.NodeSystemInfo) string) error {
 	why := "no response from the API server yet"
 	err := apicall.Until(ctx, func(ctx context.Context) bool {
-		n, err := d.Client.CoreV1().Nodes().Get(ctx, d.Machine.Name, metav1.GetOptions{})
+		n, err := d.Client.CoreV1().Nodes().Get(ctx, d.Node.Name, metav1.GetOptions{})
 		if err != nil {
 			return false // the API server may be restarting
 		}
@@ -119,11 +90,11 @@ func (d *Node) Await(ctx context.Context, step status.Step, started time.Time, d
 	if err != nil {
 		return fmt.Errorf("%w: %s", err, why)
 	}
-	if !cluster.IsControlPlane(d.Machine) {
+	if !d.Node.IsControlPlane() {
 		return nil
 	}
 	step.Detail("API server")
-	return apiservers.WaitOwnAPI(ctx, d.Provider, d.Machine, nil)
+	return apiservers.WaitOwnAPI(ctx, d.Node, nil)
 }
 
 // notReadySince returns the reason why a node is not Ready, or "" if it is Ready. It ignores

@@ -18,7 +18,6 @@ import (
 	ktesting "k8s.io/client-go/testing"
 
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
@@ -27,14 +26,10 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-func firstNode(t *testing.T, c *clustertest.Cluster) *drain.Node {
+func firstNode(t *testing.T, c *clustertest.Cluster) *drain.Drain {
 	t.Helper()
-	machines, err := cluster.Existing(t.Context(), c, "c")
-	if err != nil {
-		t.Fatal(err)
-	}
-	nodes := slices.DeleteFunc(machines, cluster.IsLoadBalancer)
-	return &drain.Node{Env: c.Env, Machine: nodes[0], Cluster: nodes, Client: c.Client}
+	opened := clustertest.Connect(t, c.Env)
+	return &drain.Drain{Cluster: opened, Node: opened.Nodes()[0]}
 }
 
 func TestDrainWaitsForATerminatingNamespace(t *testing.T) {
@@ -49,7 +44,7 @@ func TestDrainWaitsForATerminatingNamespace(t *testing.T) {
 		time.AfterFunc(time.Minute, func() { _ = c.Client.Tracker().Delete(apicall.Pods, "x", "web") })
 		n := firstNode(t, c)
 
-		if err := errors.Join(n.RefuseDrain(t.Context()), n.Drain(t.Context(), status.Discard)); err != nil {
+		if err := errors.Join(n.RefuseDrain(t.Context()), n.Evict(t.Context(), status.Discard)); err != nil {
 			t.Fatal(err)
 		}
 		if left, err := drain.PodsOn(t.Context(), c.Client, "c-1"); err != nil || len(left) > 0 {
@@ -79,7 +74,7 @@ func TestBudgetOfABrokenWorkload(t *testing.T) {
 			if err := n.AwaitBudgets(ctx, status.Discard); !errors.Is(err, tt.want) {
 				t.Errorf("AwaitBudgets: got %v, want %v", err, tt.want)
 			}
-			if err := n.Drain(ctx, status.Discard); !errors.Is(err, tt.want) {
+			if err := n.Evict(ctx, status.Discard); !errors.Is(err, tt.want) {
 				t.Errorf("Drain: got %v, want %v", err, tt.want)
 			}
 		})

@@ -10,13 +10,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 // WarnOfEmptyDirs names the emptyDir volumes whose files a drain would discard.
-func (d *Node) WarnOfEmptyDirs(ctx context.Context) {
+func (d *Drain) WarnOfEmptyDirs(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
 	pods, _ := d.pods(ctx) // the drain reports the error
@@ -30,14 +28,14 @@ func (d *Node) WarnOfEmptyDirs(ctx context.Context) {
 			}
 		}
 	}
-	if len(warnings) > 0 && cluster.IsRunning(d.Machine) {
+	if len(warnings) > 0 && d.Node.IsRunning() {
 		find := slices.Concat([]string{"find"}, slices.Collect(maps.Keys(warnings)), []string{"-maxdepth", "0", "-empty"})
-		empty, _ := innode.Output(ctx, d.Provider, d.Machine, find...) // in doubt, a volume has data
+		empty, _ := d.Node.Output(ctx, find...) // in doubt, a volume has data
 		for dir := range strings.FieldsSeq(empty) {
 			delete(warnings, dir)
 		}
 	}
 	for _, warning := range slices.Sorted(maps.Values(warnings)) {
-		d.Reporter.Note("warning: %s when %s is drained", warning, d.Machine.Name)
+		d.Reporter.Note("warning: %s when %s is drained", warning, d.Node.Name)
 	}
 }

@@ -27,10 +27,10 @@ import (
 // terminate.
 const pollEvery = 500 * time.Millisecond
 
-// Drain evicts the node's pods, respecting PodDisruptionBudgets, and waits until they are gone. It
+// Evict evicts the node's pods, respecting PodDisruptionBudgets, and waits until they are gone. It
 // ignores DaemonSet pods and pods scheduled after the drain began, because both tolerate the cordon
-// and would keep coming back. Drain has no timeout of its own, so ctx should have a deadline.
-func (d *Node) Drain(ctx context.Context, step status.Step) error {
+// and would keep coming back. Evict has no timeout of its own, so ctx should have a deadline.
+func (d *Drain) Evict(ctx context.Context, step status.Step) error {
 	if !d.CanDrain(ctx) {
 		return cmp.Or(context.Cause(ctx), status.Skip("the kubelet is not responding"))
 	}
@@ -41,12 +41,12 @@ func (d *Node) Drain(ctx context.Context, step status.Step) error {
 
 // mayStay leaves the wait for CoreDNS to StopContainers, because it keeps serving for five seconds after
 // its eviction. That does not work for the only control plane, whose API the replacement needs.
-func (d *Node) mayStay(p corev1.Pod) bool {
-	keepsAPI := len(d.controlPlanes()) > 1 || len(d.Cluster) == 1
+func (d *Drain) mayStay(p corev1.Pod) bool {
+	keepsAPI := len(d.ControlPlanes()) > 1 || len(d.Nodes()) == 1
 	return d.StopsContainers && keepsAPI && p.DeletionTimestamp != nil && isDNS(p.Namespace, p.Name)
 }
 
-func (d *Node) drain(ctx context.Context, step status.Step) error {
+func (d *Drain) drain(ctx context.Context, step status.Step) error {
 	var left, refused []string
 	var blocked []corev1.Pod
 	first, err := d.pods(ctx)
@@ -96,8 +96,8 @@ func (d *Node) drain(ctx context.Context, step status.Step) error {
 
 // remove evicts a pod. On a cluster's only node it deletes the pod, because a budget would wait for a
 // replacement that has nowhere to run.
-func (d *Node) remove(ctx context.Context, p corev1.Pod) error {
-	if len(d.Cluster) != 1 {
+func (d *Drain) remove(ctx context.Context, p corev1.Pod) error {
+	if len(d.Nodes()) != 1 {
 		return d.evict(ctx, p)
 	}
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
@@ -107,7 +107,7 @@ func (d *Node) remove(ctx context.Context, p corev1.Pod) error {
 }
 
 // checkStuck returns an error if the budgets of some pods wait in vain.
-func (d *Node) checkStuck(ctx context.Context, blocked []corev1.Pod) error {
+func (d *Drain) checkStuck(ctx context.Context, blocked []corev1.Pod) error {
 	if len(blocked) == 0 || d.IsBroken == nil || !d.IsBroken(ctx, blocked) {
 		return nil
 	}
@@ -120,7 +120,7 @@ func (d *Node) checkStuck(ctx context.Context, blocked []corev1.Pod) error {
 var ErrReplicasDown = errors.New("their PodDisruptionBudget waits for replicas that do not become ready")
 
 // evict requests the eviction of a pod. A pod that is already gone is not an error.
-func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error {
+func (d *Drain) evict(ctx context.Context, p corev1.Pod, options ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
 	err := d.Client.PolicyV1().Evictions(p.Namespace).Evict(ctx, &policyv1.Eviction{
@@ -138,7 +138,7 @@ func (d *Node) evict(ctx context.Context, p corev1.Pod, options ...string) error
 func IsGone(err error) bool { return apierrors.IsNotFound(err) || apierrors.IsConflict(err) }
 
 // forbidden reports whether a PodDisruptionBudget currently blocks the eviction of p.
-func (d *Node) forbidden(ctx context.Context, p corev1.Pod) (bool, error) {
+func (d *Drain) forbidden(ctx context.Context, p corev1.Pod) (bool, error) {
 	return apicall.Fetch(ctx, "checking whether "+PodName(p)+" can be evicted", func(ctx context.Context) (bool, error) {
 		err := d.evict(ctx, p, metav1.DryRunAll)
 		return apierrors.IsTooManyRequests(err), apicall.Ignore(err, apierrors.IsTooManyRequests)
@@ -146,7 +146,7 @@ func (d *Node) forbidden(ctx context.Context, p corev1.Pod) (bool, error) {
 }
 
 // blocked returns the pods that cannot be evicted now.
-func (d *Node) blocked(ctx context.Context) ([]corev1.Pod, error) {
+func (d *Drain) blocked(ctx context.Context) ([]corev1.Pod, error) {
 	pods, err := d.pods(ctx)
 	if err != nil {
 		return nil, err
@@ -165,13 +165,13 @@ func (d *Node) blocked(ctx context.Context) ([]corev1.Pod, error) {
 }
 
 // AwaitBudgets waits until no PodDisruptionBudget blocks the drain.
-func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
-	if len(d.Cluster) == 1 {
-		step.Note("%s is the only node: the API and all workloads will be unavailable until it is back", d.Machine.Name)
+func (d *Drain) AwaitBudgets(ctx context.Context, step status.Step) error {
+	if len(d.Nodes()) == 1 {
+		step.Note("%s is the only node: the API and all workloads will be unavailable until it is back", d.Node.Name)
 		return nil
 	}
-	if cluster.IsControlPlane(d.Machine) && len(d.controlPlanes()) == 1 {
-		step.Note("%s is the only control plane: the API will be unavailable until it is back", d.Machine.Name)
+	if d.Node.IsControlPlane() && len(d.ControlPlanes()) == 1 {
+		step.Note("%s is the only control plane: the API will be unavailable until it is back", d.Node.Name)
 	}
 
 	var blocked []corev1.Pod
@@ -197,8 +197,8 @@ func (d *Node) AwaitBudgets(ctx context.Context, step status.Step) error {
 }
 
 // pods returns the node's pods that a drain evicts.
-func (d *Node) pods(ctx context.Context) ([]corev1.Pod, error) {
-	pods, err := PodsOn(ctx, d.Client, d.Machine.Name)
+func (d *Drain) pods(ctx context.Context) ([]corev1.Pod, error) {
+	pods, err := PodsOn(ctx, d.Client, d.Node.Name)
 	return slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !Evicts(&p) }), err
 }
 

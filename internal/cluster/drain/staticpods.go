@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -32,14 +31,14 @@ const (
 // HurryStaticPods shortens two waits for each control plane pod whose manifest is replaced, until the
 // returned function is called. The old API server would wait 30 seconds to be killed, and the kubelet tries to
 // start a new pod only every 10 to 15 seconds. Errors are ignored, because they only cost that time.
-func (d *Node) HurryStaticPods(ctx context.Context, runtime cri.Runtime) (end func()) {
+func (d *Drain) HurryStaticPods(ctx context.Context, runtime cri.Runtime) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	before := d.manifests(ctx)
 	containers, _ := d.containers(ctx, runtime)
 	uids := map[string]string{}
 	for _, c := range containers {
-		if name := c.component(d.Machine.Name); before[name] != "" {
+		if name := c.component(d.Node.Name); before[name] != "" {
 			uids[name] = c.Labels[uidLabel]
 		}
 	}
@@ -61,8 +60,8 @@ func (d *Node) HurryStaticPods(ctx context.Context, runtime cri.Runtime) (end fu
 }
 
 // manifests returns the digests of the static pods' manifests, by component.
-func (d *Node) manifests(ctx context.Context) map[string]string {
-	out, _ := innode.Output(ctx, d.Provider, d.Machine, listManifests...) // fails if kubeadm is just moving one
+func (d *Drain) manifests(ctx context.Context) map[string]string {
+	out, _ := d.Node.Output(ctx, listManifests...) // fails if kubeadm is just moving one
 	digests := map[string]string{}
 	for line := range strings.Lines(out) {
 		digest, file, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -72,7 +71,7 @@ func (d *Node) manifests(ctx context.Context) map[string]string {
 }
 
 // retire stops a static pod that has been replaced, and prompts the kubelet until it has started the new one.
-func (d *Node) retire(ctx context.Context, runtime cri.Runtime, component, uid string) {
+func (d *Drain) retire(ctx context.Context, runtime cri.Runtime, component, uid string) {
 	containers, _ := d.containers(ctx, runtime)
 	for _, c := range containers {
 		if c.Labels[uidLabel] == uid {
@@ -80,7 +79,7 @@ func (d *Node) retire(ctx context.Context, runtime cri.Runtime, component, uid s
 		}
 	}
 
-	for d.promptKubelet(ctx, component+"-"+d.Machine.Name, uid) {
+	for d.promptKubelet(ctx, component+"-"+d.Node.Name, uid) {
 		if !wait.For(ctx, pollEvery) {
 			return
 		}
@@ -89,7 +88,7 @@ func (d *Node) retire(ctx context.Context, runtime cri.Runtime, component, uid s
 
 // promptKubelet changes a mirror pod, upon which the kubelet syncs the static pod of that name. It returns false
 // once the mirror pod belongs to another static pod than the old one.
-func (d *Node) promptKubelet(ctx context.Context, name, oldUID string) bool {
+func (d *Drain) promptKubelet(ctx context.Context, name, oldUID string) bool {
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
 

@@ -16,14 +16,13 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Member is an etcd member.
 type Member struct {
 	agentapi.EtcdMember
 	// Node is zero if the member's container is gone.
-	Node     provider.Node
+	Node     cluster.Node
 	Responds bool
 }
 
@@ -31,8 +30,8 @@ type Member struct {
 type List []Member
 
 // Read returns all members, including learners. It fails if no member in the machines responds.
-func Read(ctx context.Context, env *cluster.Env, machines []provider.Node) (List, error) {
-	configured, err := apiservers.Members(ctx, env.Provider, xslices.Filter(machines, cluster.IsControlPlane))
+func Read(ctx context.Context, machines []cluster.Node) (List, error) {
+	configured, err := apiservers.Members(ctx, xslices.Filter(machines, cluster.Node.IsControlPlane))
 	if err != nil {
 		return nil, err
 	}
@@ -41,9 +40,9 @@ func Read(ctx context.Context, env *cluster.Env, machines []provider.Node) (List
 	// A node in a network partition sees only a minority, so the others are asked too.
 	var best List
 	err = errors.New("no eligible control plane node is running")
-	for _, via := range xslices.Filter(nodes, cluster.IsRunning) {
+	for _, via := range xslices.Filter(nodes, cluster.Node.IsRunning) {
 		var seen List
-		seen, err = readFrom(ctx, env, via, nodes)
+		seen, err = readFrom(ctx, via, nodes)
 		if len(seen.Up()) > len(best.Up()) {
 			best = seen
 		}
@@ -57,15 +56,15 @@ func Read(ctx context.Context, env *cluster.Env, machines []provider.Node) (List
 	return best, nil
 }
 
-func readFrom(ctx context.Context, env *cluster.Env, via provider.Node, nodes []provider.Node) (List, error) {
-	responds := func(n provider.Node) error {
-		_, err := agentclient.Etcd(ctx, env, via, agentapi.Etcd{Action: agentapi.EtcdHealth, At: n.Addrs[0]})
+func readFrom(ctx context.Context, via cluster.Node, nodes []cluster.Node) (List, error) {
+	responds := func(n cluster.Node) error {
+		_, err := agentclient.Etcd(ctx, via, agentapi.Etcd{Action: agentapi.EtcdHealth, At: n.Addrs[0]})
 		return err
 	}
 	if err := responds(via); err != nil { // quicker to fail than the list, if the member hangs
 		return nil, err
 	}
-	reply, err := agentclient.Etcd(ctx, env, via, agentapi.Etcd{Action: agentapi.EtcdMembers})
+	reply, err := agentclient.Etcd(ctx, via, agentapi.Etcd{Action: agentapi.EtcdMembers})
 	if err != nil {
 		return nil, err
 	}
@@ -73,20 +72,20 @@ func readFrom(ctx context.Context, env *cluster.Env, via provider.Node, nodes []
 	return xslices.ParallelMap(reply.Members, func(m agentapi.EtcdMember) Member {
 		member := Member{EtcdMember: m}
 		member.Node, _ = xslices.Find(nodes, member.isOn)
-		member.Responds = member.Node.ID == via.ID || cluster.IsRunning(member.Node) && responds(member.Node) == nil
+		member.Responds = member.Node.ID == via.ID || member.Node.IsRunning() && responds(member.Node) == nil
 		return member
 	}), nil
 }
 
 // isOn compares addresses too, because a member has no name until it has started.
-func (m Member) isOn(n provider.Node) bool {
+func (m Member) isOn(n cluster.Node) bool {
 	return m.Name == n.Name || slices.ContainsFunc(n.Addrs, func(a netip.Addr) bool {
 		return slices.Contains(m.PeerURLs, "https://"+netip.AddrPortFrom(a, kubeadm.EtcdPeerPort).String())
 	})
 }
 
 // Of returns a node's member.
-func (l List) Of(n provider.Node) (Member, bool) {
+func (l List) Of(n cluster.Node) (Member, bool) {
 	return xslices.Find(l, func(m Member) bool { return m.isOn(n) })
 }
 
@@ -110,8 +109,8 @@ func (l List) String() string {
 }
 
 // Remove removes a node's member, if it has one, through one of the other machines.
-func Remove(ctx context.Context, env *cluster.Env, others []provider.Node, n provider.Node) error {
-	members, err := Read(ctx, env, others)
+func Remove(ctx context.Context, others []cluster.Node, n cluster.Node) error {
+	members, err := Read(ctx, others)
 	if err != nil {
 		return err
 	}
@@ -121,15 +120,15 @@ func Remove(ctx context.Context, env *cluster.Env, others []provider.Node, n pro
 	}
 
 	via := members.Up()[0]
-	if cluster.IsRunning(n) && !own.IsLearner { // if this fails, etcd holds an election
-		_, _ = agentclient.Etcd(ctx, env, n, agentapi.Etcd{Action: agentapi.EtcdResign, Member: via.ID})
+	if n.IsRunning() && !own.IsLearner { // if this fails, etcd holds an election
+		_, _ = agentclient.Etcd(ctx, n, agentapi.Etcd{Action: agentapi.EtcdResign, Member: via.ID})
 	}
-	_, err = agentclient.Etcd(ctx, env, via.Node, agentapi.Etcd{Action: agentapi.EtcdRemove, Member: own.ID})
+	_, err = agentclient.Etcd(ctx, via.Node, agentapi.Etcd{Action: agentapi.EtcdRemove, Member: own.ID})
 	if err == nil {
 		return nil
 	}
 
-	now, readErr := Read(ctx, env, others)
+	now, readErr := Read(ctx, others)
 	if _, has := now.Of(n); readErr == nil && !has {
 		return nil // only the response was lost
 	}

@@ -46,7 +46,7 @@ type GuardedFault struct {
 	Image    string `json:"image"`
 	Creation string `json:"creation"`
 
-	record provider.Node // the container that this fault was read from, if any
+	record cluster.Node // the container that this fault was read from, if any
 }
 
 // Later reports whether g was recorded after other. Ties are broken by ID.
@@ -56,7 +56,7 @@ func (g GuardedFault) Later(other GuardedFault) bool {
 
 // Save stores a fault in the labels of a new container that is never started. The labels
 // name this process as responsible for undoing the fault.
-func Save(ctx context.Context, p provider.Provider, g GuardedFault) error {
+func Save(ctx context.Context, env *cluster.Env, g GuardedFault) error {
 	labels, err := clusterlock.HolderLabels()
 	if err != nil {
 		return err
@@ -67,7 +67,7 @@ func Save(ctx context.Context, p provider.Provider, g GuardedFault) error {
 		nodespec.LabelRole: string(nodespec.RoleFault), nodespec.LabelNode: name,
 		Label: g.ID, SpecLabel: string(encode.JSON(g)),
 	})
-	_, err = p.CreateNode(ctx, provider.NodeSpec{Name: name, Image: g.Image, NoNetwork: true, Labels: labels})
+	_, err = env.CreateNode(ctx, provider.NodeSpec{Name: name, Image: g.Image, NoNetwork: true, Labels: labels})
 	if err != nil {
 		return fmt.Errorf("recording the fault: %w", err)
 	}
@@ -81,15 +81,15 @@ func Forget(ctx context.Context, p provider.Provider, cluster, id string) error 
 
 // Guarded returns the recorded faults of a cluster, even if the process that should undo them has
 // died. It skips unreadable records silently, because UndoOverdue reports them.
-func Guarded(ctx context.Context, p provider.Provider, cluster string) ([]GuardedFault, error) {
-	all, _, err := recorded(ctx, p, cluster)
+func Guarded(ctx context.Context, env *cluster.Env, cluster string) ([]GuardedFault, error) {
+	all, _, err := recorded(ctx, env, cluster)
 	return all, err
 }
 
 // recorded returns the recorded faults of the named cluster, or of all clusters if the name is
 // empty. It also returns an error for each unreadable record. It makes a single provider call.
-func recorded(ctx context.Context, p provider.Provider, cluster string) (all []GuardedFault, bad []error, err error) {
-	records, err := p.Nodes(ctx, provider.Selector{
+func recorded(ctx context.Context, env *cluster.Env, cluster string) (all []GuardedFault, bad []error, err error) {
+	records, err := env.Select(ctx, provider.Selector{
 		nodespec.LabelRole: string(nodespec.RoleFault), nodespec.LabelCluster: cluster,
 	})
 	for _, n := range records {
@@ -103,7 +103,7 @@ func recorded(ctx context.Context, p provider.Provider, cluster string) (all []G
 }
 
 // guardedOf decodes a fault record.
-func guardedOf(n provider.Node) (g GuardedFault, err error) {
+func guardedOf(n cluster.Node) (g GuardedFault, err error) {
 	if err := json.Unmarshal([]byte(n.Labels[SpecLabel]), &g); err != nil {
 		return g, fmt.Errorf("reading label %s of %s: %w", SpecLabel, n.Name, err)
 	}
@@ -117,18 +117,18 @@ func guardedOf(n provider.Node) (g GuardedFault, err error) {
 const overdueAfter = 5 * time.Second
 
 // overdue reports whether the process that should undo a fault is late or has died.
-func overdue(ctx context.Context, p provider.Provider, g GuardedFault) bool {
+func overdue(ctx context.Context, g GuardedFault) bool {
 	if time.Now().After(g.Until.Add(overdueAfter)) {
 		return true
 	}
-	guard, err := clusterlock.HolderOf(ctx, p, g.record)
+	guard, err := clusterlock.HolderOf(ctx, g.record)
 	return err == nil && guard == nil
 }
 
 // UndoOverdue undoes faults that have expired or lost their background process, in all clusters. It
 // continues after errors. If no faults are recorded, it makes a single provider call.
 func UndoOverdue(ctx context.Context, env *cluster.Env) error {
-	all, bad, err := recorded(ctx, env.Provider, "")
+	all, bad, err := recorded(ctx, env, "")
 	for _, err := range bad {
 		env.Reporter.Note("skipping an unreadable fault record: %v", err)
 	}
@@ -137,11 +137,11 @@ func UndoOverdue(ctx context.Context, env *cluster.Env) error {
 	}
 	var errs []error
 	for _, g := range all {
-		if !overdue(ctx, env.Provider, g) {
+		if !overdue(ctx, g) {
 			continue
 		}
 		env.Reporter.Note("undoing fault %s in cluster %s: the background process that should undo it has died or is late", g, g.Cluster)
-		if err := Undo(ctx, env.Provider, g); err != nil {
+		if err := Undo(ctx, env, g); err != nil {
 			errs = append(errs, fmt.Errorf("undoing fault %s: %w", g, err))
 		}
 	}
@@ -150,13 +150,13 @@ func UndoOverdue(ctx context.Context, env *cluster.Env) error {
 
 // UndoGuarded undoes the fault with the given ID. It does not signal the fault's background
 // process, because that process notices by itself that the record is gone.
-func UndoGuarded(ctx context.Context, p provider.Provider, cluster, id string) error {
-	all, err := Guarded(ctx, p, cluster)
+func UndoGuarded(ctx context.Context, env *cluster.Env, cluster, id string) error {
+	all, err := Guarded(ctx, env, cluster)
 	if err != nil {
 		return err
 	}
 	if g, ok := xslices.Find(all, func(g GuardedFault) bool { return g.ID == id }); ok {
-		return Undo(ctx, p, g)
+		return Undo(ctx, env, g)
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func UndoGuarded(ctx context.Context, p provider.Provider, cluster, id string) e
 // restarting its container.
 type remedy struct {
 	// Forbids returns an error if the fault cannot be injected into the node.
-	Forbids func(p provider.Provider, n provider.Node) error
+	Forbids func(cluster.Node) error
 	Hit     func(ctx context.Context, p provider.Provider, id string) error
 	left    provider.State
 	undo    func(ctx context.Context, p provider.Provider, id string) error
@@ -173,8 +173,8 @@ type remedy struct {
 
 // Remedies maps each kind of fault that is injected from outside a node to its implementation.
 var Remedies = map[faultspec.Kind]remedy{
-	faultspec.Kill:  {cluster.Unstoppable, kill, provider.StateStopped, start},
-	faultspec.Pause: {cluster.Unpausable, pause, provider.StatePaused, unpause},
+	faultspec.Kill:  {cluster.Node.Unstoppable, kill, provider.StateStopped, start},
+	faultspec.Pause: {cluster.Node.Unpausable, pause, provider.StatePaused, unpause},
 }
 
 func kill(ctx context.Context, p provider.Provider, id string) error {
@@ -193,12 +193,12 @@ func unpause(ctx context.Context, p provider.Provider, id string) error {
 
 // Undo undoes a fault and removes its record. It skips nodes that were removed, started,
 // stopped or unpaused after the fault was injected.
-func Undo(ctx context.Context, p provider.Provider, g GuardedFault) error {
+func Undo(ctx context.Context, env *cluster.Env, g GuardedFault) error {
 	remedy, ok := Remedies[g.Kind]
 	if !ok {
 		return fmt.Errorf("this version of kluster does not support fault kind %q", g.Kind)
 	}
-	nodes, err := cluster.Machines(ctx, p, g.Cluster)
+	nodes, err := cluster.Machines(ctx, env, g.Cluster)
 	if err != nil {
 		return err
 	}
@@ -207,12 +207,12 @@ func Undo(ctx context.Context, p provider.Provider, g GuardedFault) error {
 		if !slices.Contains(g.Targets, n.ID) || n.State != remedy.left {
 			continue
 		}
-		if err := remedy.undo(ctx, p, n.ID); !errors.Is(err, provider.ErrNotFound) {
+		if err := remedy.undo(ctx, env.Provider, n.ID); !errors.Is(err, provider.ErrNotFound) {
 			errs = append(errs, err)
 		}
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	return Forget(ctx, p, g.Cluster, g.ID)
+	return Forget(ctx, env.Provider, g.Cluster, g.ID)
 }

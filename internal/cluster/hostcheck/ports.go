@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"strings"
-	"syscall"
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -50,7 +49,7 @@ func Port(ctx context.Context, what string, addr netip.Addr, port int) error {
 	at := netip.AddrPortFrom(addr, uint16(port)).String()
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", at)
 	if err != nil {
-		return PortError(what+" "+at, err)
+		return cluster.PortError(what+" "+at, err)
 	}
 	return l.Close()
 }
@@ -157,16 +156,4 @@ func Exposed(net clusterconfig.Networking) []string {
 		warn(addr, fmt.Sprintf("port %d of the load balancer", m.HostPort), "anyone who can reach that address can reach the Services behind it")
 	}
 	return notes
-}
-
-// PortError converts a net.Listen error into a user-facing error. It ignores permission errors.
-func PortError(what string, err error) error {
-	switch {
-	case errors.Is(err, syscall.EACCES): // the container engine may bind ports that this user cannot
-		return nil
-	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("%s: %w: %w", what, provider.ErrPortTaken, err)
-	default: // for example, the address does not belong to the host
-		return &cluster.InputError{Err: fmt.Errorf("%s: %w", what, err)}
-	}
 }

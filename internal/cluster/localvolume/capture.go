@@ -8,7 +8,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/provider"
 )
 
 const parallelCopies = 4
@@ -16,7 +15,7 @@ const parallelCopies = 4
 // Capture copies etcd and all volumes that the copy of etcd refers to.
 type Capture struct {
 	// Nodes are the running nodes.
-	Nodes []provider.Node
+	Nodes []cluster.Node
 	// IsHostMount reports whether a volume belongs to the host. Such a volume is skipped, because a
 	// restore must not overwrite it.
 	IsHostMount func(Volume) bool
@@ -35,13 +34,13 @@ func (c Capture) Run(ctx context.Context, env *cluster.Env) ([]Volume, error) {
 	var all []Volume
 	early := slices.DeleteFunc(slices.Clone(c.Known), c.IsHostMount)
 	if c.Freeze && c.Known == nil {
-		found, err := listAll(ctx, env, c.Nodes)
+		found, err := listAll(ctx, c.Nodes)
 		if err != nil {
 			return nil, err
 		}
 		early = slices.DeleteFunc(found, c.IsHostMount)
 	}
-	err := whileFrozen(ctx, env, early, func() (err error) {
+	err := whileFrozen(ctx, early, func() (err error) {
 		if err := c.CopyEtcd(ctx); err != nil {
 			return err
 		}
@@ -53,7 +52,7 @@ func (c Capture) Run(ctx context.Context, env *cluster.Env) ([]Volume, error) {
 		}
 		all = append(all, xslices.Filter(early, func(v Volume) bool { return v.Pod != "" })...)
 		late := xslices.Filter(all, func(v Volume) bool { return c.Freeze && !slices.ContainsFunc(early, v.is) })
-		return whileFrozen(ctx, env, late, func() error { return c.copyVolumes(ctx, all) })
+		return whileFrozen(ctx, late, func() error { return c.copyVolumes(ctx, all) })
 	})
 	return all, err
 }
@@ -61,7 +60,7 @@ func (c Capture) Run(ctx context.Context, env *cluster.Env) ([]Volume, error) {
 func (v Volume) is(other Volume) bool { return v.Node.ID == other.Node.ID && v.Dir == other.Dir }
 
 func (c Capture) listForCopy(ctx context.Context, env *cluster.Env) ([]Volume, error) {
-	all, err := listAll(ctx, env, c.Nodes)
+	all, err := listAll(ctx, c.Nodes)
 	for _, v := range xslices.Filter(all, c.IsHostMount) {
 		env.Reporter.Note("skipping volume %s on %s: it is mounted from the host", v.Dir, v.Node.Name)
 	}
@@ -80,9 +79,9 @@ func (c Capture) copyVolumes(ctx context.Context, all []Volume) error {
 	return c.Finish(ctx, all)
 }
 
-func listAll(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]Volume, error) {
-	byNode, err := xslices.Collect(ctx, nodes, func(ctx context.Context, n provider.Node) ([]Volume, error) {
-		dirs, err := List(ctx, env, n)
+func listAll(ctx context.Context, nodes []cluster.Node) ([]Volume, error) {
+	byNode, err := xslices.Collect(ctx, nodes, func(ctx context.Context, n cluster.Node) ([]Volume, error) {
+		dirs, err := List(ctx, n)
 		return xslices.Map(dirs, func(dir string) Volume { return Volume{Node: n, Dir: dir} }), err
 	})
 	if err != nil {

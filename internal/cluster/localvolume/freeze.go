@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -20,9 +19,11 @@ import (
 var freezeScript string
 
 // whileFrozen freezes the pods that use the volumes, calls do(), and thaws the pods.
-func whileFrozen(ctx context.Context, env *cluster.Env, volumes []Volume, do func() error) error {
+func whileFrozen(ctx context.Context, volumes []Volume, do func() error) error {
 	dirs := map[string][]string{} // names that occur in the mounts of the pods, by node ID
+	nodes := map[string]cluster.Node{}
 	for _, v := range volumes {
+		nodes[v.Node.ID] = v.Node
 		dirs[v.Node.ID] = append(dirs[v.Node.ID], cmp.Or(string(v.Pod), path.Base(v.Dir)))
 	}
 	// Do not kill the script when ctx is canceled, because that would leave the pods frozen.
@@ -33,7 +34,7 @@ func whileFrozen(ctx context.Context, env *cluster.Env, volumes []Volume, do fun
 	scripts, early := errgroup.WithContext(ctx)
 	for id, names := range dirs {
 		scripts.Go(func() error {
-			return innode.Script(scriptCtx, env.Provider, id, freezeScript, provider.Command{Args: names, Stdin: hold, Stdout: frozen})
+			return nodes[id].Script(scriptCtx, freezeScript, provider.Command{Args: names, Stdin: hold, Stdout: frozen})
 		})
 	}
 	for range dirs {

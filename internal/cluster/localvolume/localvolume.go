@@ -15,7 +15,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -23,7 +22,7 @@ import (
 
 // Volume is a directory on a node that holds a PersistentVolume, a CSI snapshot or an emptyDir volume.
 type Volume struct {
-	Node provider.Node
+	Node cluster.Node
 	Dir  string
 	// Pod is set for an emptyDir volume.
 	Pod types.UID
@@ -52,43 +51,43 @@ func Dirs(listed []agentapi.Volume) []string {
 }
 
 // List returns the volume directories of a running node.
-func List(ctx context.Context, env *cluster.Env, n provider.Node) ([]string, error) {
-	reply, err := agentclient.Call(ctx, env, n, agentapi.StepVolumes.With(agentapi.ListVolumes{Roots: Roots()}))
+func List(ctx context.Context, n cluster.Node) ([]string, error) {
+	reply, err := agentclient.Call(ctx, n, agentapi.StepVolumes.With(agentapi.ListVolumes{Roots: Roots()}))
 	return Dirs(reply.Volumes), err
 }
 
 // Archive writes the volume as a tar archive relative to "/". It does not compress it, because pods
 // are frozen while it runs.
-func (v Volume) Archive(ctx context.Context, env *cluster.Env, w io.Writer) error {
-	return v.call(ctx, env, "copying", provider.Command{Args: []string{"archive", v.Dir}, Stdout: w})
+func (v Volume) Archive(ctx context.Context, w io.Writer) error {
+	return v.call(ctx, "copying", provider.Command{Args: []string{"archive", v.Dir}, Stdout: w})
 }
 
 // ArchiveEmpty is like Archive, but omits the volume's data.
-func (v Volume) ArchiveEmpty(ctx context.Context, env *cluster.Env, w io.Writer) error {
+func (v Volume) ArchiveEmpty(ctx context.Context, w io.Writer) error {
 	data := snapshotfmt.Provisioners[path.Dir(v.Dir)]
-	return v.call(ctx, env, "copying", provider.Command{Args: []string{"archive_without", v.Dir, data}, Stdout: w})
+	return v.call(ctx, "copying", provider.Command{Args: []string{"archive_without", v.Dir, data}, Stdout: w})
 }
 
 // ArchiveInNode is like Archive, but writes to a file in the volume's node that only root can read.
-func (v Volume) ArchiveInNode(ctx context.Context, env *cluster.Env, file string) error {
-	return v.call(ctx, env, "copying", provider.Command{Args: []string{"archive_to", v.Dir, file}})
+func (v Volume) ArchiveInNode(ctx context.Context, file string) error {
+	return v.call(ctx, "copying", provider.Command{Args: []string{"archive_to", v.Dir, file}})
 }
 
 // Restore replaces the volume with an archive. It leaves the volume unchanged if the archive is
 // incomplete.
-func (v Volume) Restore(ctx context.Context, env *cluster.Env, archive io.Reader) error {
-	return v.call(ctx, env, "restoring", provider.Command{Args: []string{"restore", v.Dir}, Stdin: archive, Bulk: true})
+func (v Volume) Restore(ctx context.Context, archive io.Reader) error {
+	return v.call(ctx, "restoring", provider.Command{Args: []string{"restore", v.Dir}, Stdin: archive, Bulk: true})
 }
 
 // RestoreInNode is like Restore, but reads a file in the volume's node.
-func (v Volume) RestoreInNode(ctx context.Context, env *cluster.Env, file string) error {
-	return v.call(ctx, env, "restoring", provider.Command{Args: []string{"restore_from", v.Dir, file}})
+func (v Volume) RestoreInNode(ctx context.Context, file string) error {
+	return v.call(ctx, "restoring", provider.Command{Args: []string{"restore_from", v.Dir, file}})
 }
 
 func script() string { return "create_tar() { " + TarCommand + ` "$@"; }` + "\n" + volumeScript }
 
-func (v Volume) call(ctx context.Context, env *cluster.Env, doing string, cmd provider.Command) error {
-	if err := innode.Script(ctx, env.Provider, v.Node.ID, script(), cmd); err != nil {
+func (v Volume) call(ctx context.Context, doing string, cmd provider.Command) error {
+	if err := v.Node.Script(ctx, script(), cmd); err != nil {
 		return fmt.Errorf("%s volume %s on %s: %w", doing, v.Dir, v.Node.Name, err)
 	}
 	return nil

@@ -64,8 +64,9 @@ func TestCaptureIncludesAVolumeThatIsProvisionedMeanwhile(t *testing.T) {
 			defer node.mu.Unlock()
 			copies = append(copies, fmt.Sprintf("%s, with %v frozen", what, node.frozen))
 		}
+		env := &cluster.Env{Provider: node, Reporter: status.Discard}
 		copied, err := Capture{
-			Nodes: []provider.Node{{ID: "a"}}, Freeze: freeze,
+			Nodes: []cluster.Node{{Env: env, Node: provider.Node{ID: "a"}}}, Freeze: freeze,
 			IsHostMount: func(v Volume) bool { return v.Dir == root+"mounted" },
 			CopyEtcd: func(context.Context) error {
 				node.dirs = append(node.dirs, root+"late")
@@ -76,7 +77,7 @@ func TestCaptureIncludesAVolumeThatIsProvisionedMeanwhile(t *testing.T) {
 				record(filepath.Base(v.Dir))
 				return nil
 			},
-		}.Run(t.Context(), &cluster.Env{Provider: node, Reporter: status.Discard})
+		}.Run(t.Context(), env)
 
 		if err != nil || len(copied) != 2 || len(node.frozen) > 0 {
 			t.Errorf("freeze %t: returned %v, %v, and left %q frozen", freeze, copied, err, node.frozen)

@@ -361,7 +361,7 @@ func containsAll(have, wanted []string) bool {
 
 // NodeHas reports whether the image of node n has the given Kubernetes version and all runtimes
 // that the node configuration requires.
-func NodeHas(n provider.Node, want clusterconfig.Node, kubernetes string) bool {
+func NodeHas(n cluster.Node, want clusterconfig.Node, kubernetes string) bool {
 	manifest, err := ManifestOf(provider.Image{Labels: n.Labels})
 	return err == nil && manifest.Kubernetes == kubernetes && Suits(want, manifest) == nil
 }

@@ -17,7 +17,7 @@ const HelperPrefix = "kluster-helper-"
 
 // Helper is a temporary container without a network, used to access a volume.
 type Helper struct {
-	ID string
+	cluster.Node
 	// Remove removes the container, even if the context is canceled.
 	Remove func() error
 }
@@ -28,7 +28,7 @@ func NewHelper(ctx context.Context, env *cluster.Env, spec provider.NodeSpec) (*
 	if err := SweepBuilds(ctx, env); err != nil {
 		return nil, err
 	}
-	labels, release, err := clusterlock.HoldBuild(ctx, env.Provider)
+	labels, release, err := clusterlock.HoldBuild(ctx, env)
 	if err != nil {
 		return nil, err
 	}
@@ -40,9 +40,9 @@ func NewHelper(ctx context.Context, env *cluster.Env, spec provider.NodeSpec) (*
 		defer cancel()
 		return env.Provider.Remove(ctx, provider.Selector{clusterlock.BuildLabel: spec.Labels[clusterlock.BuildLabel]})
 	})
-	node, err := env.Provider.CreateNode(ctx, spec)
+	node, err := env.CreateNode(ctx, spec)
 	if err != nil {
 		return nil, errors.Join(err, remove()) // an interrupted call may still have created the container
 	}
-	return &Helper{node.ID, remove}, nil
+	return &Helper{node, remove}, nil
 }

@@ -115,7 +115,7 @@ func withoutUpstream(c *download.Client) *download.Client {
 }
 
 // HasOwnImage reports whether a node runs the user's image, rather than one that kluster provides.
-func HasOwnImage(n provider.Node) bool {
+func HasOwnImage(n cluster.Node) bool {
 	manifest, _ := ManifestOf(provider.Image{Labels: n.Labels}) // a node without one has nothing custom
 	return HasCustom(manifest) || !isGenerated(n.Image)
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -215,7 +216,7 @@ func TestHasOwnImage(t *testing.T) {
 		"preloaded": {image: nodespec.ImageRepository + ":other", manifest: nodespec.Manifest{UserImages: []nodespec.ImageRecord{{}}}, want: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := HasOwnImage(provider.Node{Image: test.image, Labels: labelsOf(test.manifest)}); got != test.want {
+			if got := HasOwnImage(cluster.Node{Node: provider.Node{Image: test.image, Labels: labelsOf(test.manifest)}}); got != test.want {
 				t.Errorf("got %t, want %t", got, test.want)
 			}
 		})

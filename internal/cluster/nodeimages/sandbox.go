@@ -47,7 +47,7 @@ func (s Sandbox) Run(ctx context.Context, r build.SandboxRun) (err error) {
 	if err := can.Images.LoadImage(ctx, ref, r.Image, nil); err != nil {
 		return fmt.Errorf("preparing a container for %s: %w", r.Name, err)
 	}
-	labels, release, err := clusterlock.HoldBuild(ctx, cluster.New(s.Provider, cluster.Options{}).Provider)
+	labels, release, err := clusterlock.HoldBuild(ctx, cluster.New(s.Provider, cluster.Options{}))
 	if err != nil {
 		return err
 	}

@@ -24,14 +24,14 @@ func SweepBuilds(ctx context.Context, env *cluster.Env) error {
 }
 
 // DeadBuilds returns the temporary build containers left by kluster processes that have exited.
-func DeadBuilds(ctx context.Context, env *cluster.Env) ([]provider.Node, error) {
-	nodes, err := env.Provider.Nodes(ctx, provider.Selector{clusterlock.BuildLabel: ""})
+func DeadBuilds(ctx context.Context, env *cluster.Env) ([]cluster.Node, error) {
+	nodes, err := env.Select(ctx, provider.Selector{clusterlock.BuildLabel: ""})
 	if err != nil {
 		return nil, err
 	}
-	var dead []provider.Node
+	var dead []cluster.Node
 	for _, n := range nodes {
-		by, err := clusterlock.HolderOf(ctx, env.Provider, n)
+		by, err := clusterlock.HolderOf(ctx, n)
 		if err != nil {
 			return nil, err
 		}
@@ -43,7 +43,7 @@ func DeadBuilds(ctx context.Context, env *cluster.Env) ([]provider.Node, error) 
 }
 
 // RemoveBuild removes a temporary build container, its volumes and its image tag.
-func RemoveBuild(ctx context.Context, env *cluster.Env, n provider.Node) error {
+func RemoveBuild(ctx context.Context, env *cluster.Env, n cluster.Node) error {
 	if err := env.Provider.Remove(ctx, provider.Selector{clusterlock.BuildLabel: n.Labels[clusterlock.BuildLabel]}); err != nil {
 		return err
 	}

@@ -3,58 +3,28 @@ package provision
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/trace"
-	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
-// Poll calls a function repeatedly until it returns true or an error. Poll also stops if ctx is
-// done or the cluster is deleted.
-func (b *Batch) Poll(ctx context.Context, done func(context.Context) (bool, error)) error {
-	check := b.deletionCheck()
-	return wait.Poll(ctx, wait.EveryExpensive(apicall.PollEvery), func(ctx context.Context) (bool, error) {
-		if ok, err := done(ctx); ok || err != nil {
-			return ok, err
-		}
-		return false, check(ctx)
-	})
-}
-
-// deletionCheck returns a function that fails if the cluster is deleted. Most calls skip the check.
-func (b *Batch) deletionCheck() func(context.Context) error {
-	checked := time.Now()
-	return func(ctx context.Context) error {
-		if time.Since(checked) < apicall.DeletedPollInterval {
-			return nil
-		}
-		checked = time.Now()
-		if b.IsDeleted(ctx, nil) {
-			return errors.New("the cluster's nodes were removed")
-		}
-		return nil
-	}
-}
-
 // WaitNodes waits until all nodes are registered. If ready is true, they must also be Ready.
-func (b *API) WaitNodes(ctx context.Context, step status.Step, ready bool) error {
+func (b *Batch) WaitNodes(ctx context.Context, c *cluster.Cluster, step status.Step, ready bool) error {
 	defer trace.Start(ctx, trace.Act, "API", "wait for the nodes").End()
 	var missing []string
-	err := b.FollowNodes(ctx, func(nodes map[string]*corev1.Node) (bool, error) {
+	err := apicall.FollowNodes(ctx, c.Client, func(nodes map[string]*corev1.Node) (bool, error) {
 		missing = nil
 		for _, n := range b.Cfg.Nodes {
 			if node := nodes[n.Name]; node == nil {
@@ -72,38 +42,19 @@ func (b *API) WaitNodes(ctx context.Context, step status.Step, ready bool) error
 	return nil
 }
 
-// Persist is apicall.Persist, but also stops if the cluster is deleted.
-func (b *Batch) Persist(ctx context.Context, what string, do func(context.Context) error) error {
-	check := b.deletionCheck()
-	return apicall.Persist(ctx, what, func(request context.Context) error {
-		if err := do(request); err != nil {
-			return cmp.Or(check(ctx), err)
-		}
-		return nil
-	})
-}
-
-// Apply applies an object with server-side apply. It retries transient errors, because API servers
-// behind the load balancer may still be starting.
-func (b *API) Apply(ctx context.Context, o *unstructured.Unstructured) error {
-	return b.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error {
-		return apicall.ApplyObject(ctx, b.Dynamic, o)
-	})
-}
-
 // ExcludeLabel excludes a node from LoadBalancer Services. kubeadm sets it on all control planes,
 // but control planes that run workloads should not have it.
 const ExcludeLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 
 // LabelNodes labels every node as soon as it is registered.
-func (b *Rendered) LabelNodes(ctx context.Context, api *API) error {
+func (b *Rendered) LabelNodes(ctx context.Context, c *cluster.Cluster) error {
 	labeled := map[string]bool{}
-	return api.FollowNodes(ctx, func(nodes map[string]*corev1.Node) (bool, error) {
+	return apicall.FollowNodes(ctx, c.Client, func(nodes map[string]*corev1.Node) (bool, error) {
 		for _, n := range b.Cfg.Nodes {
 			if nodes[n.Name] == nil || labeled[n.Name] {
 				continue
 			}
-			if err := b.labelNode(ctx, api, n); err != nil {
+			if err := b.labelNode(ctx, c, n); err != nil {
 				return false, err
 			}
 			labeled[n.Name] = true
@@ -127,7 +78,7 @@ func metadataPatch(labels map[string]any, annotations map[string]string) map[str
 
 // labelNode sets the labels and annotations that a kubelet is not allowed to set on its own node.
 // It also removes ExcludeLabel from control planes that run workloads.
-func (b *Rendered) labelNode(ctx context.Context, api *API, n clusterconfig.Node) error {
+func (b *Rendered) labelNode(ctx context.Context, c *cluster.Cluster, n clusterconfig.Node) error {
 	labels := map[string]any{}
 	for k, v := range b.Kubeadm[n.Name].Labels {
 		labels[k] = v
@@ -143,7 +94,7 @@ func (b *Rendered) labelNode(ctx context.Context, api *API, n clusterconfig.Node
 		return nil
 	}
 	patch := encode.JSON(map[string]any{"metadata": metadata})
-	_, err := api.Client.CoreV1().Nodes().Patch(ctx, n.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+	_, err := c.Client.CoreV1().Nodes().Patch(ctx, n.Name, types.MergePatchType, patch, metav1.PatchOptions{})
 	if err != nil {
 		return fmt.Errorf("labeling node %s: %w", n.Name, err)
 	}

@@ -6,9 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"k8s.io/client-go/dynamic"
-	"k8s.io/client-go/kubernetes"
-
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/devices"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
@@ -16,7 +13,6 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/pki"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Batch is a set of nodes that are created together: all nodes of a new cluster, or the nodes added
@@ -27,9 +23,9 @@ type Batch struct {
 	Cfg    *clusterconfig.Cluster // lists only the batch's nodes
 	ID     string                 // unique cluster ID; set as a label so that rollback spares other clusters
 	Began  time.Time
-	Labels map[string]string        // set on every machine
-	Nodes  map[string]provider.Node // those created so far, by name; includes the load balancer during a create
-	Notes  []string                 // shown to the user at the end
+	Labels map[string]string       // set on every machine
+	Nodes  map[string]cluster.Node // those created so far, by name; includes the load balancer during a create
+	Notes  []string                // shown to the user at the end
 }
 
 // Imaged is a batch whose node images are chosen.
@@ -56,16 +52,9 @@ type Rendered struct {
 	Proxies map[string]string      // the proxy variables that all nodes get
 }
 
-// API is a batch with clients for its cluster. A new cluster has them last, and an existing one first.
-type API struct {
-	*Batch
-	Client  kubernetes.Interface
-	Dynamic dynamic.Interface
-}
-
 // New returns a batch for the nodes in cfg. It does not create them.
 func New(env *cluster.Env, cfg *clusterconfig.Cluster) *Batch {
-	return &Batch{Env: env, Cfg: cfg, Began: time.Now(), Nodes: map[string]provider.Node{}}
+	return &Batch{Env: env, Cfg: cfg, Began: time.Now(), Nodes: map[string]cluster.Node{}}
 }
 
 // NewImaged starts the stage after b.

@@ -21,13 +21,13 @@ func (b *Batch) IsDeleted(ctx context.Context, symptom error) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
-	var last []provider.Node
+	var last []cluster.Node
 	for changed := time.Now(); ; {
-		nodes, err := b.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
+		nodes, err := b.Env.Select(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
 		if err != nil {
 			return false
 		}
-		if !slices.ContainsFunc(nodes, cluster.IsLoadBalancer) {
+		if !slices.ContainsFunc(nodes, cluster.Node.IsLoadBalancer) {
 			return true
 		}
 		if slices.ContainsFunc(nodes, isRemoving) || !slices.EqualFunc(nodes, last, sameState) {
@@ -56,17 +56,17 @@ func wasKilled(err error) bool {
 	return ok && exit.Code == 137
 }
 
-func sameState(a, b provider.Node) bool {
+func sameState(a, b cluster.Node) bool {
 	return a.ID == b.ID && a.State == b.State
 }
 
-func isRemoving(n provider.Node) bool { return n.Removing }
+func isRemoving(n cluster.Node) bool { return n.Removing }
 
 // anyRemoved reports whether any of the batch's machines is missing from the given list or is being
 // removed.
-func (b *Batch) anyRemoved(now []provider.Node) bool {
+func (b *Batch) anyRemoved(now []cluster.Node) bool {
 	for _, n := range b.Nodes {
-		if !slices.ContainsFunc(now, func(other provider.Node) bool { return other.ID == n.ID }) {
+		if !slices.ContainsFunc(now, func(other cluster.Node) bool { return other.ID == n.ID }) {
 			return true
 		}
 	}

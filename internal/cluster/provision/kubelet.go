@@ -6,9 +6,8 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // startsKubelet reports whether f is the kubelet's configuration file. The kubelet starts only if
@@ -22,13 +21,13 @@ func WithoutKubelet(files []nodespec.File) []nodespec.File {
 }
 
 // StartKubelet starts the kubelet on a node that was booted without one; see WithoutKubelet.
-func (b *Rendered) StartKubelet(ctx context.Context, n provider.Node) error {
+func (b *Rendered) StartKubelet(ctx context.Context, n cluster.Node) error {
 	if config, ok := xslices.Find(b.Kubeadm[n.Name].Files, startsKubelet); ok {
-		if err := innode.PutFiles(ctx, b.Provider, n, config); err != nil {
+		if err := n.PutFiles(ctx, config); err != nil {
 			return err
 		}
 	}
-	if err := innode.Run(ctx, b.Provider, n, "systemctl", "start", "kubelet"); err != nil {
+	if err := n.Run(ctx, "systemctl", "start", "kubelet"); err != nil {
 		return fmt.Errorf("starting the kubelet on node %s: %w", n.Name, err)
 	}
 	return nil

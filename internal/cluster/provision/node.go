@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/cri"
@@ -25,7 +24,7 @@ import (
 )
 
 // CreateNodes creates all nodes in parallel, since nodes boot independently of each other.
-func (b *Batch) CreateNodes(ctx context.Context, node func(context.Context, clusterconfig.Node) (provider.Node, error)) error {
+func (b *Batch) CreateNodes(ctx context.Context, node func(context.Context, clusterconfig.Node) (cluster.Node, error)) error {
 	made, err := xslices.Collect(ctx, b.Cfg.Nodes, node)
 	if err != nil {
 		return err
@@ -37,8 +36,8 @@ func (b *Batch) CreateNodes(ctx context.Context, node func(context.Context, clus
 }
 
 // FillAndStart copies files into a newly created node and starts it.
-func (b *Batch) FillAndStart(ctx context.Context, n provider.Node, files []nodespec.File) error {
-	if err := innode.PutFiles(ctx, b.Provider, n, files...); err != nil {
+func (b *Batch) FillAndStart(ctx context.Context, n cluster.Node, files []nodespec.File) error {
+	if err := n.PutFiles(ctx, files...); err != nil {
 		return err
 	}
 	return b.Provider.StartNode(ctx, n.ID)
@@ -123,7 +122,7 @@ func (b *Rendered) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[s
 func (b *Imaged) layerMounts(image string) map[string]string {
 	mounts := maps.Clone(b.Layers[image])
 	if b.HostCluster() == nil {
-		maps.DeleteFunc(mounts, func(dir, _ string) bool { return !innode.Within(dir, nodespec.StoreDir) })
+		maps.DeleteFunc(mounts, func(dir, _ string) bool { return !cluster.Within(dir, nodespec.StoreDir) })
 	}
 	return mounts
 }

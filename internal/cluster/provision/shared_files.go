@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/spec/pki"
@@ -38,8 +37,8 @@ var commonFiles = []struct {
 }
 
 // ReadKeys reads the files listed in pki.Shared from a control plane and returns them by name.
-func ReadKeys(ctx context.Context, p provider.Provider, from provider.Node) (map[string]nodespec.File, error) {
-	all, err := innode.ReadTree(ctx, p, from.ID, pki.Dir)
+func ReadKeys(ctx context.Context, from cluster.Node) (map[string]nodespec.File, error) {
+	all, err := from.ReadTree(ctx, pki.Dir)
 	byName := map[string]nodespec.File{}
 	for _, f := range all {
 		if name := strings.TrimPrefix(f.Path, pki.Dir+"/"); slices.Contains(pki.Shared, name) {
@@ -51,13 +50,13 @@ func ReadKeys(ctx context.Context, p provider.Provider, from provider.Node) (map
 
 // ReadShared reads the files that a new node needs, such as the CAs, from an existing control
 // plane. The mounted argument lists extra paths to read: those that control plane pods mount.
-func ReadShared(ctx context.Context, p provider.Provider, from provider.Node, mounted []string) (*Shared, error) {
+func ReadShared(ctx context.Context, from cluster.Node, mounted []string) (*Shared, error) {
 	read := func(at string) ([]nodespec.File, error) {
-		files, err := innode.ReadTree(ctx, p, from.ID, at)
+		files, err := from.ReadTree(ctx, at)
 		return files, apicall.Ignore(err, func(err error) bool { return errors.Is(err, provider.ErrNotFound) })
 	}
 	s := &Shared{}
-	byName, err := ReadKeys(ctx, p, from)
+	byName, err := ReadKeys(ctx, from)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +65,7 @@ func ReadShared(ctx context.Context, p provider.Provider, from provider.Node, mo
 			s.CAFiles = append(s.CAFiles, f)
 		}
 	}
-	if s.CA, err = pki.Read(byName["ca.crt"].Data, byName["ca.key"].Data, provider.SigningTime(ctx, p)); err != nil {
+	if s.CA, err = pki.Read(byName["ca.crt"].Data, byName["ca.key"].Data, provider.SigningTime(ctx, from.Env.Provider)); err != nil {
 		return nil, fmt.Errorf("%s: %w", from.Name, err)
 	}
 	for _, common := range commonFiles {
@@ -77,7 +76,7 @@ func ReadShared(ctx context.Context, p provider.Provider, from provider.Node, mo
 		s.AllNodes = append(s.AllNodes, slices.DeleteFunc(files, func(f nodespec.File) bool { return !common.match(path.Base(f.Path)) })...)
 	}
 	// Skip the PKI directory and paths outside /etc, because their contents differ between nodes.
-	mounted = slices.DeleteFunc(slices.Clone(mounted), func(at string) bool { return innode.Within(at, pki.Dir) || !innode.Within(at, "/etc") })
+	mounted = slices.DeleteFunc(slices.Clone(mounted), func(at string) bool { return cluster.Within(at, pki.Dir) || !cluster.Within(at, "/etc") })
 	for _, at := range append(mounted, nodespec.RecordFile, nodespec.ReadyFile) {
 		files, err := read(at)
 		if err != nil {
@@ -85,6 +84,6 @@ func ReadShared(ctx context.Context, p provider.Provider, from provider.Node, mo
 		}
 		s.ControlPlanes = append(s.ControlPlanes, files...)
 	}
-	s.Admin, err = innode.ReadFile(ctx, p, from.ID, cluster.AdminConf)
+	s.Admin, err = from.ReadFile(ctx, cluster.AdminConf)
 	return s, err
 }

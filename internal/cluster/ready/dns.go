@@ -14,7 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -26,7 +26,7 @@ const DNSPods = "k8s-app=kube-dns"
 const exchangeScript = `exec 3<>"/dev/udp/$1/53" && cat >&3 && timeout 1 dd bs=512 count=1 status=none <&3`
 
 // checkDNS asks the DNS Service from each node.
-func (c Cluster) checkDNS(ctx context.Context) error {
+func (c checker) checkDNS(ctx context.Context) error {
 	pods, err := c.dnsPods(ctx)
 	if err != nil {
 		return err
@@ -57,7 +57,7 @@ func (c Cluster) checkDNS(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(xslices.ParallelMap(nodes, func(node provider.Node) error {
+	return errors.Join(xslices.ParallelMap(nodes, func(node cluster.Node) error {
 		if err := c.query(ctx, node, server); err != nil {
 			return fmt.Errorf("DNS does not answer on %s: %w", node.Name, err)
 		}
@@ -66,11 +66,11 @@ func (c Cluster) checkDNS(ctx context.Context) error {
 }
 
 // dnsPods returns the DNS pods that are not being deleted.
-func (c Cluster) dnsPods(ctx context.Context) ([]*corev1.Pod, error) {
+func (c checker) dnsPods(ctx context.Context) ([]*corev1.Pod, error) {
 	return c.systemPods(ctx, DNSPods)
 }
 
-func (c Cluster) systemPods(ctx context.Context, selector string) ([]*corev1.Pod, error) {
+func (c checker) systemPods(ctx context.Context, selector string) ([]*corev1.Pod, error) {
 	list, err := c.Client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: selector})
 	if err != nil {
 		return nil, fmt.Errorf("listing the pods with %s: %w", selector, err)
@@ -86,7 +86,7 @@ func (c Cluster) systemPods(ctx context.Context, selector string) ([]*corev1.Pod
 }
 
 // hasDNSPolicies reports whether NetworkPolicies may keep a node's queries from the DNS pods.
-func (c Cluster) hasDNSPolicies(ctx context.Context) (bool, error) {
+func (c checker) hasDNSPolicies(ctx context.Context) (bool, error) {
 	policies, err := c.Client.NetworkingV1().NetworkPolicies(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return false, fmt.Errorf("listing NetworkPolicies: %w", err)
@@ -95,7 +95,7 @@ func (c Cluster) hasDNSPolicies(ctx context.Context) (bool, error) {
 }
 
 // proxiedNodes returns the Ready nodes that run kube-proxy. Its replacements may serve only pods.
-func (c Cluster) proxiedNodes(ctx context.Context) ([]provider.Node, error) {
+func (c checker) proxiedNodes(ctx context.Context) ([]cluster.Node, error) {
 	nodes, err := c.readyNodes(ctx)
 	if err != nil {
 		return nil, err
@@ -105,7 +105,7 @@ func (c Cluster) proxiedNodes(ctx context.Context) ([]provider.Node, error) {
 		return nil, err
 	}
 
-	var machines []provider.Node
+	var machines []cluster.Node
 	for _, node := range nodes {
 		serves := func(pod *corev1.Pod) bool { return pod.Spec.NodeName == node.Name && readiness.PodReady(pod) }
 		if slices.ContainsFunc(proxies, serves) {
@@ -118,7 +118,7 @@ func (c Cluster) proxiedNodes(ctx context.Context) ([]provider.Node, error) {
 
 // query asks the server for its own name, which works with any cluster domain. It accepts any reply, because
 // the user may have changed the zones.
-func (c Cluster) query(ctx context.Context, node provider.Node, server netip.Addr) error {
+func (c checker) query(ctx context.Context, node cluster.Node, server netip.Addr) error {
 	question := dnsmessage.Question{
 		Name: dnsmessage.MustNewName(reverseName(server)), Type: dnsmessage.TypePTR, Class: dnsmessage.ClassINET,
 	}
@@ -129,7 +129,7 @@ func (c Cluster) query(ctx context.Context, node provider.Node, server netip.Add
 
 	var reply bytes.Buffer
 	cmd := provider.Command{Args: []string{server.String()}, Stdin: bytes.NewReader(request), Stdout: &reply}
-	if err := innode.Script(ctx, c.Provider, node.ID, exchangeScript, cmd); err != nil {
+	if err := node.Script(ctx, exchangeScript, cmd); err != nil {
 		return fmt.Errorf("no reply from %s: %w", server, err)
 	}
 	if _, err := new(dnsmessage.Parser).Start(reply.Bytes()); err != nil {

@@ -14,7 +14,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -44,7 +43,8 @@ type candidate struct{ earliest, latest time.Time }
 
 // ReleaseLeases lets other processes take over at once from leaders that are gone. They would wait 15 seconds
 // from their first sight of the Lease. It ignores errors, because a Lease expires anyway.
-func (c Cluster) ReleaseLeases(ctx context.Context, components ...string) {
+func ReleaseLeases(ctx context.Context, opened *cluster.Cluster, components ...string) {
+	c := checker{opened}
 	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
 	for _, component := range components {
@@ -52,7 +52,7 @@ func (c Cluster) ReleaseLeases(ctx context.Context, components ...string) {
 	}
 }
 
-func (c Cluster) checkLeaders(ctx context.Context) error {
+func (c checker) checkLeaders(ctx context.Context) error {
 	for _, component := range Elected {
 		state, err := c.releaseIfGone(ctx, component)
 		if state == holderRuns || !c.hasCandidate(ctx, component) {
@@ -67,7 +67,7 @@ func (c Cluster) checkLeaders(ctx context.Context) error {
 }
 
 // releaseIfGone returns the state in which it found a Lease's holder.
-func (c Cluster) releaseIfGone(ctx context.Context, component string) (holderState, error) {
+func (c checker) releaseIfGone(ctx context.Context, component string) (holderState, error) {
 	leases := c.Client.CoordinationV1().Leases(metav1.NamespaceSystem)
 	lease, err := leases.Get(ctx, component, metav1.GetOptions{})
 	if err != nil {
@@ -83,7 +83,7 @@ func (c Cluster) releaseIfGone(ctx context.Context, component string) (holderSta
 	return state, err
 }
 
-func (c Cluster) holderOf(ctx context.Context, lease *coordinationv1.Lease) holderState {
+func (c checker) holderOf(ctx context.Context, lease *coordinationv1.Lease) holderState {
 	node, _, _ := strings.Cut(ptr.Deref(lease.Spec.HolderIdentity, ""), "_")
 	if node == "" {
 		return holderUnknown
@@ -95,7 +95,7 @@ func (c Cluster) holderOf(ctx context.Context, lease *coordinationv1.Lease) hold
 	switch {
 	case machine.State == provider.StateStopped, !exists && c.isNamedAsNode(node):
 		return holderIsGone
-	case cluster.IsRunning(machine):
+	case machine.IsRunning():
 		return c.holderOn(ctx, machine, lease.Name, renewed)
 	case !exists && isRecent: // it runs elsewhere, as under a developer's debugger
 		return holderRuns
@@ -104,14 +104,14 @@ func (c Cluster) holderOf(ctx context.Context, lease *coordinationv1.Lease) hold
 }
 
 // isNamedAsNode reports whether a host name is that of a node of this cluster, which may have been removed.
-func (c Cluster) isNamedAsNode(host string) bool {
-	return slices.ContainsFunc(c.Machines, func(n provider.Node) bool {
+func (c checker) isNamedAsNode(host string) bool {
+	return slices.ContainsFunc(c.Machines, func(n cluster.Node) bool {
 		return strings.HasPrefix(host, n.Labels[nodespec.LabelCluster]+"-"+string(nodespec.RoleControlPlane))
 	})
 }
 
 // holderOn looks for the process that renewed a Lease at the given time.
-func (c Cluster) holderOn(ctx context.Context, machine provider.Node, component string, renewed time.Time) holderState {
+func (c checker) holderOn(ctx context.Context, machine cluster.Node, component string, renewed time.Time) holderState {
 	candidates, err := c.candidatesOn(ctx, machine, component)
 	if err != nil {
 		return holderUnknown
@@ -130,9 +130,9 @@ func (c Cluster) holderOn(ctx context.Context, machine provider.Node, component 
 }
 
 // hasCandidate reports whether any process may become the leader. In doubt, one may.
-func (c Cluster) hasCandidate(ctx context.Context, component string) bool {
+func (c checker) hasCandidate(ctx context.Context, component string) bool {
 	for _, machine := range c.Machines {
-		if !cluster.IsControlPlane(machine) || !cluster.IsRunning(machine) {
+		if !machine.IsControlPlane() || !machine.IsRunning() {
 			continue
 		}
 		candidates, err := c.candidatesOn(ctx, machine, component)
@@ -143,9 +143,9 @@ func (c Cluster) hasCandidate(ctx context.Context, component string) bool {
 	return false
 }
 
-func (c Cluster) candidatesOn(ctx context.Context, machine provider.Node, component string) ([]candidate, error) {
+func (c checker) candidatesOn(ctx context.Context, machine cluster.Node, component string) ([]candidate, error) {
 	asked := provider.NodeTime(ctx, c.Provider, time.Now())
-	out, err := innode.Output(ctx, c.Provider, machine, ListCandidates...)
+	out, err := machine.Output(ctx, ListCandidates...)
 	if err != nil {
 		return nil, err
 	}

@@ -16,8 +16,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/dynamic"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
@@ -25,36 +23,32 @@ import (
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // patience covers an election that has to wait for its Lease to expire.
 const patience = 30 * time.Second
 
-// Cluster is a cluster whose API is up.
-type Cluster struct {
-	*cluster.Env
-	Client  kubernetes.Interface
-	Dynamic dynamic.Interface
-	// Machines has all of the cluster's machines, in their current state.
-	Machines []provider.Node
-}
+// checker has the checks of a cluster whose API is up.
+type checker struct{ *cluster.Cluster }
 
 // check returns an error that describes what is not ready.
 type check func(context.Context) error
 
 // Await waits until the cluster is ready. The error says what is not.
-func (c Cluster) Await(ctx context.Context, step status.Step) error {
+func Await(ctx context.Context, opened *cluster.Cluster, step status.Step) error {
+	c := checker{opened}
 	return await(ctx, step, c.unlessFaulty(c.checkKubelets), c.checkLeaders, c.unlessFaulty(c.checkDNS), c.unlessFaulty(c.checkLogAccess))
 }
 
 // AwaitControlPlane is Await without DNS and logs, for a new cluster, which proves its DNS with a pod.
-func (c Cluster) AwaitControlPlane(ctx context.Context, step status.Step) error {
+func AwaitControlPlane(ctx context.Context, opened *cluster.Cluster, step status.Step) error {
+	c := checker{opened}
 	return await(ctx, step, c.checkKubelets, c.checkLeaders)
 }
 
 // Warn reports the error of a wait, for a command that has done its work. It is silent if the command has ended.
-func (c Cluster) Warn(ctx context.Context, err error) {
+func Warn(ctx context.Context, opened *cluster.Cluster, err error) {
+	c := checker{opened}
 	if err != nil && ctx.Err() == nil {
 		c.Reporter.Note("warning: the cluster is not ready: %v", err)
 	}
@@ -87,7 +81,7 @@ func repeat(ctx context.Context, step status.Step, run check) error {
 }
 
 // readyNodes returns the Nodes that say that they are Ready, and whose machines run.
-func (c Cluster) readyNodes(ctx context.Context) ([]corev1.Node, error) {
+func (c checker) readyNodes(ctx context.Context) ([]corev1.Node, error) {
 	list, err := c.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 	if err != nil {
 		return nil, fmt.Errorf("listing nodes: %w", err)
@@ -96,18 +90,18 @@ func (c Cluster) readyNodes(ctx context.Context) ([]corev1.Node, error) {
 	var nodes []corev1.Node
 	for _, node := range list.Items {
 		machine, exists := c.machine(node.Name)
-		if exists && cluster.IsRunning(machine) && readiness.NodeSaysReady(&node) {
+		if exists && machine.IsRunning() && readiness.NodeSaysReady(&node) {
 			nodes = append(nodes, node)
 		}
 	}
 	return nodes, nil
 }
 
-func (c Cluster) machine(name string) (provider.Node, bool) {
+func (c checker) machine(name string) (cluster.Node, bool) {
 	for _, machine := range c.Machines {
 		if machine.Name == name {
 			return machine, true
 		}
 	}
-	return provider.Node{}, false
+	return cluster.Node{}, false
 }

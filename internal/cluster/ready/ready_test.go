@@ -39,7 +39,7 @@ const (
 
 // fixture is a fake cluster whose third node is stopped.
 type fixture struct {
-	ready.Cluster
+	*cluster.Cluster
 	fake *clustertest.Cluster
 	// processes is what ps prints on each node, and kubelet what systemd says of it.
 	processes, kubelet string
@@ -56,11 +56,11 @@ func newFixture(t *testing.T, objects ...runtime.Object) *fixture {
 	f := &fixture{fake: clustertest.NewCluster(t, roles, objects...), processes: systemd, kubelet: "active"}
 	f.fake.Fake.Handle = f.handle
 
-	machines, err := cluster.Existing(t.Context(), f.fake.Provider, "c")
+	machines, err := cluster.Machines(t.Context(), f.fake.Env, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
-	machines[slices.IndexFunc(machines, func(n provider.Node) bool { return n.Name == third })].State = provider.StateStopped
+	machines[slices.IndexFunc(machines, func(n cluster.Node) bool { return n.Name == third })].State = provider.StateStopped
 
 	proxy := dynamicfake.NewSimpleDynamicClient(runtime.NewScheme())
 	proxy.PrependReactor("get", "nodes", func(a ktesting.Action) (bool, runtime.Object, error) {
@@ -72,7 +72,7 @@ func newFixture(t *testing.T, objects ...runtime.Object) *fixture {
 		}
 		return f.proxyErr != nil, nil, f.proxyErr
 	})
-	f.Cluster = ready.Cluster{Env: f.fake.Env, Client: f.fake.Client, Dynamic: proxy, Machines: machines}
+	f.Cluster = &cluster.Cluster{Env: f.fake.Env, Client: f.fake.Client, Dynamic: proxy, Machines: machines}
 	return f
 }
 
@@ -150,7 +150,7 @@ func TestLeaders(t *testing.T) {
 				}})
 				f.processes = tt.processes
 
-				checkError(t, f.Await(t.Context(), status.Discard), tt.wantErr)
+				checkError(t, ready.Await(t.Context(), f.Cluster, status.Discard), tt.wantErr)
 
 				lease, err := f.Client.CoordinationV1().Leases(metav1.NamespaceSystem).Get(t.Context(), scheduler, metav1.GetOptions{})
 				if err != nil {
@@ -188,7 +188,7 @@ func TestKubelets(t *testing.T) {
 				f.kubelet = tt.kubelet
 				f.hasFault = tt.hasFault
 				f.proxyErr = tt.proxyErr
-				checkError(t, f.Await(t.Context(), status.Discard), tt.wantErr)
+				checkError(t, ready.Await(t.Context(), f.Cluster, status.Discard), tt.wantErr)
 			})
 		})
 	}
@@ -210,8 +210,8 @@ func TestLogAccess(t *testing.T) {
 				f.logsDeniedUntil = time.Now().Add(tt.deniedFor)
 
 				// An error of AwaitKubelets would fail a start, while one of Await is a warning.
-				checkError(t, f.AwaitKubelets(t.Context(), status.Discard, []string{first, second}), "")
-				checkError(t, f.Await(t.Context(), status.Discard), tt.wantErr)
+				checkError(t, ready.AwaitKubelets(t.Context(), f.Cluster, status.Discard, []string{first, second}), "")
+				checkError(t, ready.Await(t.Context(), f.Cluster, status.Discard), tt.wantErr)
 
 				if tt.wantErr == "" && time.Now().Before(f.logsDeniedUntil) {
 					t.Error("the wait ended while logs were still denied")
@@ -244,7 +244,7 @@ func TestDNS(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFixture(t, tt.objects...)
 				f.isDNSSilent = tt.isSilent
-				checkError(t, f.Await(t.Context(), status.Discard), tt.wantErr)
+				checkError(t, ready.Await(t.Context(), f.Cluster, status.Discard), tt.wantErr)
 			})
 		})
 	}
@@ -274,7 +274,7 @@ func TestSpreadDNS(t *testing.T) {
 					return false, nil, f.fake.Client.Tracker().Add(dns("replacement", second, true))
 				})
 
-				checkError(t, f.SpreadDNS(t.Context(), status.Discard), "")
+				checkError(t, ready.SpreadDNS(t.Context(), f.Cluster, status.Discard), "")
 
 				if !slices.Equal(f.fake.Evicted, tt.wantEvicted) {
 					t.Errorf("got the evictions %q, want %q", f.fake.Evicted, tt.wantEvicted)

@@ -22,8 +22,9 @@ import (
 
 // SpreadDNS moves a DNS pod if all of them run on one node of a cluster with several control planes. The
 // scheduler spreads them only if it has a choice when they are created.
-func (c Cluster) SpreadDNS(ctx context.Context, step status.Step) error {
-	if len(xslices.Filter(c.Machines, cluster.IsControlPlane)) < 2 {
+func SpreadDNS(ctx context.Context, opened *cluster.Cluster, step status.Step) error {
+	c := checker{opened}
+	if len(xslices.Filter(c.Machines, cluster.Node.IsControlPlane)) < 2 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
@@ -88,7 +89,7 @@ func accepts(node *corev1.Node, pod *corev1.Pod) bool {
 	return err == nil && matches && !isRepelled && !node.Spec.Unschedulable
 }
 
-func (c Cluster) checkDNSPods(ctx context.Context, want int) error {
+func (c checker) checkDNSPods(ctx context.Context, want int) error {
 	pods, err := c.dnsPods(ctx)
 	if err != nil {
 		return err

@@ -11,7 +11,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // mostKeys limits the keys of one file in a message. JSON has all.
@@ -26,9 +25,9 @@ func Describe(source string, keys []string) string {
 }
 
 // ReportUnused warns of the settings that kluster overrides or the runtime ignores, and returns those of each node.
-func ReportUnused(ctx context.Context, env *cluster.Env, nodes []provider.Node) [][]agentapi.UnusedSetting {
-	unused := xslices.ParallelMap(nodes, func(n provider.Node) []agentapi.UnusedSetting {
-		reply, err := agentclient.Try(ctx, env, n, agentapi.StepUnusedSettings)
+func ReportUnused(ctx context.Context, env *cluster.Env, nodes []cluster.Node) [][]agentapi.UnusedSetting {
+	unused := xslices.ParallelMap(nodes, func(n cluster.Node) []agentapi.UnusedSetting {
+		reply, err := agentclient.Try(ctx, n, agentapi.StepUnusedSettings)
 		if err != nil && !agentclient.IsOutdated(err) && ctx.Err() == nil {
 			env.Reporter.Note("warning: cannot check the runtime settings of %s: %v", n.Name, err)
 		}

@@ -11,10 +11,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -68,33 +66,29 @@ const (
 
 // Sampler samples a cluster repeatedly. It is not safe for concurrent use.
 type Sampler struct {
-	env     *cluster.Env
-	cluster string
+	cluster *cluster.Cluster
 	host    provider.Host
 	before  map[string]provider.Use // previous sample, by node ID
-	client  kubernetes.Interface    // created on demand
 }
 
 // NewSampler returns a Sampler for an existing cluster.
 func NewSampler(ctx context.Context, env *cluster.Env, clusterName string) (*Sampler, error) {
-	if _, err := cluster.Existing(ctx, env.Provider, clusterName); err != nil {
+	c, err := cluster.Open(ctx, env, clusterName)
+	if err != nil {
 		return nil, err
 	}
 	host, err := env.Provider.Host(ctx)
-	return &Sampler{env: env, cluster: clusterName, host: host, before: map[string]provider.Use{}}, err
+	return &Sampler{cluster: c, host: host, before: map[string]provider.Use{}}, err
 }
 
 // Sample measures the cluster's current usage and health. It fails only if the provider fails or
 // the cluster is not found. Stopped nodes and API server errors are reported in the result.
 func (s *Sampler) Sample(ctx context.Context) (*Use, error) {
-	machines, err := cluster.Machines(ctx, s.env.Provider, s.cluster)
-	if err != nil {
+	if err := s.cluster.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	if len(machines) == 0 {
-		return nil, cluster.NoSuchCluster(ctx, s.env.Provider, s.cluster)
-	}
-	u := &Use{Cluster: s.cluster, Time: time.Now(), CPUs: s.host.CPUs, HostMemory: s.host.Memory}
+	machines := s.cluster.Machines
+	u := &Use{Cluster: s.cluster.Name, Time: time.Now(), CPUs: s.host.CPUs, HostMemory: s.host.Memory}
 	var view apiView
 	var apiErr error
 	var query sync.WaitGroup
@@ -118,15 +112,15 @@ func (s *Sampler) Sample(ctx context.Context) (*Use, error) {
 }
 
 // uses reads the CPU and memory usage of all nodes in parallel.
-func (s *Sampler) uses(ctx context.Context, machines []provider.Node) []NodeUse {
+func (s *Sampler) uses(ctx context.Context, machines []cluster.Node) []NodeUse {
 	uses, now := make([]NodeUse, len(machines)), make([]provider.Use, len(machines))
-	infos := cluster.DescribeLive(ctx, s.env.Provider, machines)
+	infos := cluster.DescribeLive(ctx, machines)
 	var group sync.WaitGroup
 	for i, n := range machines {
 		group.Go(func() {
 			uses[i] = NodeUse{Name: n.Name, Role: n.Labels[nodespec.LabelRole], State: string(n.State), Runtime: infos[i].Runtime}
 			var err error
-			now[i], err = s.env.Provider.Abilities().Meter.Use(ctx, n.ID)
+			now[i], err = s.cluster.Provider.Abilities().Meter.Use(ctx, n.ID)
 			if err != nil && !errors.Is(err, provider.ErrNotFound) {
 				uses[i].Problem = err.Error()
 			}
@@ -164,24 +158,22 @@ func (s *Sampler) queryAPI(ctx context.Context) (v apiView, err error) {
 	defer cancel()
 	defer func() {
 		if err != nil {
-			s.client = nil // the cluster may have been recreated with a new address or credentials
+			s.cluster.Client = nil // the cluster may have been recreated with a new address or credentials
 			if errors.Is(context.Cause(bounded), timedOut) {
 				err = timedOut
 			}
 			err = fmt.Errorf("querying the API server: %w", err)
 		}
 	}()
-	if s.client == nil {
-		if s.client, _, err = apiaccess.Clients(bounded, s.env, s.cluster); err != nil {
-			return v, err
-		}
+	if err := s.cluster.Connect(bounded); err != nil {
+		return v, err
 	}
 	cached := metav1.ListOptions{ResourceVersion: "0"} // served from the API server's watch cache
-	nodes, err := s.client.CoreV1().Nodes().List(bounded, cached)
+	nodes, err := s.cluster.Client.CoreV1().Nodes().List(bounded, cached)
 	if err != nil {
 		return v, err
 	}
-	pods, err := s.client.CoreV1().Pods(metav1.NamespaceAll).List(bounded, cached)
+	pods, err := s.cluster.Client.CoreV1().Pods(metav1.NamespaceAll).List(bounded, cached)
 	if err != nil {
 		return v, err
 	}

@@ -63,7 +63,7 @@ func TestTop(t *testing.T) {
 		apiNode("c-worker-2", corev1.NodeCondition{Type: corev1.NodeReady, Status: corev1.ConditionUnknown, Reason: "NodeStatusUnknown"}),
 		podOn("a", "c-control-plane-1", corev1.PodRunning), podOn("b", "c-control-plane-1", corev1.PodSucceeded), podOn("c", "c-control-plane-1", corev1.PodPending),
 	)
-	sampler := &Sampler{env: env, cluster: "c", host: p.HostInfo, before: map[string]provider.Use{}, client: client}
+	sampler := &Sampler{cluster: &cluster.Cluster{Env: env, Name: "c", Client: client}, host: p.HostInfo, before: map[string]provider.Use{}}
 	if u, err := sampler.Sample(t.Context()); err != nil || u.CPU != 0 || u.Memory != 300 {
 		t.Fatalf("first sample: %+v, %v", u, err)
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -34,7 +33,7 @@ const (
 
 // checkAddresses connects once to each TCP port of the LoadBalancer Services that have ready pods.
 func (w *waiter) checkAddresses(ctx context.Context, now *objects) error {
-	from, found := xslices.Find(w.machines, cluster.IsLoadBalancer)
+	from, found := xslices.Find(w.machines, cluster.Node.IsLoadBalancer)
 	if !found || from.Service != "" { // in a host cluster, it cannot run commands
 		return nil
 	}
@@ -48,7 +47,7 @@ func (w *waiter) checkAddresses(ctx context.Context, now *objects) error {
 	}
 	listing, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	policies, err := w.client.NetworkingV1().NetworkPolicies(metav1.NamespaceAll).List(listing, metav1.ListOptions{})
+	policies, err := w.Client.NetworkingV1().NetworkPolicies(metav1.NamespaceAll).List(listing, metav1.ListOptions{})
 	if err != nil {
 		return fmt.Errorf("listing NetworkPolicies: %w", err)
 	}
@@ -59,7 +58,7 @@ func (w *waiter) checkAddresses(ctx context.Context, now *objects) error {
 		return !w.reached.Has(addr) && w.timeouts[addr] < maxTimeouts
 	})
 	results := xslices.ParallelMap(addrs, func(addr netip.AddrPort) error {
-		return innode.Run(ctx, w.env.Provider, from, "socat", "-u", "/dev/null", "TCP:"+addr.String()+connectOptions)
+		return from.Run(ctx, "socat", "-u", "/dev/null", "TCP:"+addr.String()+connectOptions)
 	})
 	for i, result := range results {
 		switch {
@@ -115,14 +114,14 @@ func (w *waiter) checkHostPorts(ctx context.Context, _ *objects) error {
 	if len(w.reached) == 0 {
 		return nil
 	}
-	added, err := cluster.PortMachines(ctx, w.env.Provider, w.name)
+	added, err := cluster.PortMachines(ctx, w.Env, w.Name)
 	if err != nil {
 		return err
 	}
 	forwarders := xslices.Filter(slices.Concat(apiservers.Balancers(w.machines), added), hasHostPorts)
-	return xslices.Parallel(ctx, forwarders, func(ctx context.Context, n provider.Node) error {
+	return xslices.Parallel(ctx, forwarders, func(ctx context.Context, n cluster.Node) error {
 		var table strings.Builder
-		err := w.env.Provider.Exec(ctx, n.ID, provider.Command{
+		err := n.Exec(ctx, provider.Command{
 			Args:   []string{"socat", "-t", "5", "-", "UNIX-CONNECT:" + loadbalancer.Socket},
 			Stdin:  strings.NewReader("show servers state\n"),
 			Stdout: &table,
@@ -137,9 +136,9 @@ func (w *waiter) checkHostPorts(ctx context.Context, _ *objects) error {
 	})
 }
 
-func hasHostPorts(n provider.Node) bool {
+func hasHostPorts(n cluster.Node) bool {
 	isForService := func(p provider.Port) bool { return p.NodePort == nodespec.FirstServicePort }
-	return cluster.IsRunning(n) && slices.ContainsFunc(n.Ports, isForService)
+	return n.IsRunning() && slices.ContainsFunc(n.Ports, isForService)
 }
 
 // failingServers returns the servers in haproxy's table that have not passed their last check.

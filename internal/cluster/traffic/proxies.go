@@ -16,9 +16,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/provider"
 )
 
 const (
@@ -29,7 +28,7 @@ const (
 
 // checkProxies compares the rules in each node's kernel with the EndpointSlices.
 func (w *waiter) checkProxies(ctx context.Context, now *objects) error {
-	name, err := proxyMode(ctx, w.client)
+	name, err := proxyMode(ctx, w.Client)
 	if err != nil {
 		return apicall.Ignore(err, apierrors.IsNotFound)
 	}
@@ -38,9 +37,9 @@ func (w *waiter) checkProxies(ctx context.Context, now *objects) error {
 		return nil
 	}
 	want := expect(now.services)
-	nodes := xslices.Filter(w.behind, func(n provider.Node) bool { return now.readyNodes[n.Name] != nil })
-	results := xslices.ParallelMap(nodes, func(n provider.Node) error {
-		text, err := innode.Output(ctx, w.env.Provider, n, mode.command...)
+	nodes := xslices.Filter(w.behind, func(n cluster.Node) bool { return now.readyNodes[n.Name] != nil })
+	results := xslices.ParallelMap(nodes, func(n cluster.Node) error {
+		text, err := n.Output(ctx, mode.command...)
 		if err != nil {
 			return err
 		}

@@ -11,9 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // checkRoutes checks that kluster's pod network has routes between the Ready nodes. The agent of a node that
@@ -22,8 +20,8 @@ func (w *waiter) checkRoutes(ctx context.Context, now *objects) error {
 	if facts, _ := cluster.FactsOf(w.machines); facts.CNI != nodespec.OwnNetwork {
 		return nil
 	}
-	nodes := xslices.Filter(w.machines, func(n provider.Node) bool { return now.readyNodes[n.Name] != nil })
-	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n provider.Node) error {
+	nodes := xslices.Filter(w.machines, func(n cluster.Node) bool { return now.readyNodes[n.Name] != nil })
+	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n cluster.Node) error {
 		var wanted []netip.Prefix
 		for _, other := range nodes {
 			if other.ID != n.ID {
@@ -34,11 +32,11 @@ func (w *waiter) checkRoutes(ctx context.Context, now *objects) error {
 	})
 }
 
-func (w *waiter) checkRoutesOf(ctx context.Context, n provider.Node, wanted []netip.Prefix) error {
+func (w *waiter) checkRoutesOf(ctx context.Context, n cluster.Node, wanted []netip.Prefix) error {
 	if len(wanted) == 0 {
 		return nil
 	}
-	routes, err := innode.Output(ctx, w.env.Provider, n, "ip", "route", "show", "table", "all")
+	routes, err := n.Output(ctx, "ip", "route", "show", "table", "all")
 	if err != nil {
 		return err
 	}

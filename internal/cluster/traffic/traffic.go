@@ -13,14 +13,11 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/util/sets"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
-	"github.com/kluster-project/kluster/provider"
 )
 
 const (
@@ -34,11 +31,9 @@ const (
 // waiter holds the progress of one wait. What has caught up is not checked again, because a cluster whose
 // pods keep changing is never up to date everywhere at once.
 type waiter struct {
-	env    *cluster.Env
-	name   string
-	client kubernetes.Interface
+	*cluster.Cluster
 	// machines holds the running machines, and behind those whose kube-proxy has yet to catch up.
-	machines, behind []provider.Node
+	machines, behind []cluster.Node
 	// reached holds the LoadBalancer addresses that have accepted a connection.
 	reached sets.Set[netip.AddrPort]
 	// timeouts counts the connections to each address that got no response.
@@ -47,10 +42,10 @@ type waiter struct {
 
 // Await waits up to a minute until each Service, including DNS, forwards to exactly its ready pods: from
 // every Ready node, at its LoadBalancer address, and through its host ports.
-func Await(ctx context.Context, env *cluster.Env, name string, step status.Step) error {
+func Await(ctx context.Context, c *cluster.Cluster, step status.Step) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	w, err := newWaiter(ctx, env, name)
+	w, err := newWaiter(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -65,32 +60,24 @@ func Await(ctx context.Context, env *cluster.Env, name string, step status.Step)
 }
 
 // AwaitOrWarn is like Await, for a command that has done its work. It fails only if it is interrupted.
-func AwaitOrWarn(ctx context.Context, env *cluster.Env, name string, step status.Step) error {
-	err := Await(ctx, env, name, step)
+func AwaitOrWarn(ctx context.Context, c *cluster.Cluster, step status.Step) error {
+	err := Await(ctx, c, step)
 	if err == nil {
 		return nil
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return context.Cause(ctx)
 	}
-	env.Reporter.Note("warning: requests to Services may fail: %v", err)
+	c.Reporter.Note("warning: requests to Services may fail: %v", err)
 	return nil
 }
 
-func newWaiter(ctx context.Context, env *cluster.Env, name string) (*waiter, error) {
-	client, _, err := apiaccess.Clients(ctx, env, name)
-	if err != nil {
-		return nil, err
-	}
-	machines, err := cluster.Existing(ctx, env.Provider, name)
-	if err != nil {
-		return nil, err
-	}
-	running := xslices.Filter(machines, cluster.IsRunning)
+func newWaiter(ctx context.Context, c *cluster.Cluster) (*waiter, error) {
+	running := xslices.Filter(c.Machines, cluster.Node.IsRunning)
 	return &waiter{
-		env: env, name: name, client: client, machines: running, behind: running,
+		Cluster: c, machines: running, behind: running,
 		reached: sets.New[netip.AddrPort](), timeouts: map[netip.AddrPort]int{},
-	}, nil
+	}, c.Connect(ctx)
 }
 
 // check returns an error that describes what is behind the objects.
@@ -98,7 +85,7 @@ type check func(context.Context, *objects) error
 
 // advance runs the checks in order, and returns those that have not passed.
 func (w *waiter) advance(ctx context.Context, checks []check) ([]check, error) {
-	now, err := read(ctx, w.client)
+	now, err := read(ctx, w.Client)
 	if err != nil {
 		return checks, err
 	}

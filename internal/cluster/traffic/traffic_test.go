@@ -78,18 +78,19 @@ func (w *world) addTerminatingEndpoint() {
 	w.forwardsTo = append(w.forwardsTo, "10.244.0.8:8080")
 }
 
-func (w *world) handle(_ context.Context, n provider.Node, cmd provider.Command) int {
+func (w *world) handle(_ context.Context, machine provider.Node, cmd provider.Command) int {
+	n := cluster.Node{Node: machine}
 	switch {
 	case cmd.Args[0] == "ip":
 		fmt.Fprintln(cmd.Stdout, w.routes)
-	case cluster.IsPort(n):
+	case n.IsPort():
 		fmt.Fprintf(cmd.Stdout, "1\n3 service 1 0 172.28.1.128 2 0 1 1 9 6 %s 2 6 0 0 0 - 80 - 0 0 - - 0\n", w.lastCheck)
-	case cluster.IsLoadBalancer(n) && w.connectError != "":
+	case n.IsLoadBalancer() && w.connectError != "":
 		fmt.Fprint(cmd.Stderr, w.connectError)
 		return 1
 	case n.Name == "c-2":
 		printRules(cmd.Stdout, w.forwardsTo...)
-	case cluster.IsControlPlane(n):
+	case n.IsControlPlane():
 		printRules(cmd.Stdout, podEndpoint)
 	}
 	return 0
@@ -207,7 +208,7 @@ func TestAwaitNamesWhatIsBehind(t *testing.T) {
 			t.Helper()
 			w := newWorld()
 			test.change(w)
-			err := Await(t.Context(), w.start(t).Env, "c", status.Discard)
+			err := Await(t.Context(), clustertest.Open(t, w.start(t).Env), status.Discard)
 			if (err == nil) != (test.want == "") || !strings.Contains(fmt.Sprint(err), test.want) {
 				t.Errorf("got error %v, want %q", err, test.want)
 			}
@@ -247,7 +248,7 @@ func TestAddressesThatAPolicyClosesAreNotProbed(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			err = Await(t.Context(), c.Env, "c", status.Discard)
+			err = Await(t.Context(), clustertest.Open(t, c.Env), status.Discard)
 
 			probed := strings.Contains(fmt.Sprint(err), "is not reachable")
 			if probed != test.wantProbe || !probed && err != nil {
@@ -269,7 +270,7 @@ func TestAwaitEndsWhenANodeCatchesUp(t *testing.T) {
 			}
 			return newWorld().handle(ctx, n, cmd)
 		}
-		err := Await(t.Context(), c.Env, "c", status.Discard)
+		err := Await(t.Context(), clustertest.Open(t, c.Env), status.Discard)
 		if took := time.Since(began); err != nil || took < backOff || took > backOff+5*time.Second {
 			t.Errorf("got error %v after %v, want none after %v", err, took, backOff)
 		}

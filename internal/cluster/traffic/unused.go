@@ -12,13 +12,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // AwaitUnused waits until no Service forwards to a pod from any of the nodes. It fails if it cannot tell, as
 // with a replacement of kube-proxy.
-func AwaitUnused(ctx context.Context, env *cluster.Env, client kubernetes.Interface, nodes []provider.Node, pod *corev1.Pod) error {
+func AwaitUnused(ctx context.Context, client kubernetes.Interface, nodes []cluster.Node, pod *corev1.Pod) error {
 	name, err := proxyMode(ctx, client)
 	if err != nil {
 		return err
@@ -28,9 +26,9 @@ func AwaitUnused(ctx context.Context, env *cluster.Env, client kubernetes.Interf
 		return fmt.Errorf("cannot tell which nodes forward to pod %s", pod.Name)
 	}
 
-	return errors.Join(xslices.ParallelMap(nodes, func(node provider.Node) error {
+	return errors.Join(xslices.ParallelMap(nodes, func(node cluster.Node) error {
 		for {
-			text, err := innode.Output(ctx, env.Provider, node, mode.command...)
+			text, err := node.Output(ctx, mode.command...)
 			if err != nil {
 				return err
 			}

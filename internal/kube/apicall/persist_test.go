@@ -6,6 +6,7 @@ import (
 	"math"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
@@ -32,6 +33,33 @@ func TestPersistAndForbidden(t *testing.T) {
 				})
 				if (err == nil) != tt.succeeds {
 					t.Errorf("after %d calls: %v", calls, err)
+				}
+			})
+		})
+	}
+}
+
+func TestPersistOutlastsAStartingServer(t *testing.T) {
+	denied := errors.New(`User "kubernetes-admin" cannot create resource "pods"`)
+	for name, first := range map[string]func(context.Context) error{
+		"a request hangs":     func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() },
+		"RBAC is not loaded":  func(context.Context) error { return apierrors.NewForbidden(Pods.GroupResource(), "a", denied) },
+		"the connection dies": func(context.Context) error { return errors.New("http2: client connection lost") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+
+				calls := 0
+				err := Persist(ctx, "creating a pod", func(ctx context.Context) error {
+					if calls++; calls == 1 {
+						return first(ctx)
+					}
+					return nil
+				})
+				if err != nil || calls != 2 {
+					t.Errorf("got %v after %d calls, want success after 2", err, calls)
 				}
 			})
 		})

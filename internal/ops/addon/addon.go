@@ -15,14 +15,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
-	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/testimages"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Info describes an add-on and its state in a cluster.
@@ -46,18 +43,18 @@ type Options struct {
 
 // List returns the available add-ons. If a cluster is named, List also reports each add-on's state
 // in that cluster, and includes add-ons that other kluster versions installed.
-func List(ctx context.Context, env *cluster.Env, cluster string) ([]Info, error) {
+func List(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
 	table, err := addonspec.Load()
 	if err != nil {
 		return nil, err
 	}
 	var have []record
-	if cluster != "" {
-		_, client, err := apiaccess.Clients(ctx, env, cluster)
+	if name != "" {
+		c, err := cluster.Connect(ctx, env, name)
 		if err != nil {
 			return nil, err
 		}
-		if have, err = readRecords(ctx, client); err != nil {
+		if have, err = readRecords(ctx, c.Dynamic); err != nil {
 			return nil, err
 		}
 	}
@@ -96,26 +93,28 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 		return nil, err
 	}
 	how := change.Options{Kind: changespec.Addon, Cluster: opt.Cluster}
-	if _, err := change.Open(ctx, env, how); err != nil { // without the lock, which must not wait for an image build
-		return nil, err
-	}
-	nodes, f, err := cluster.MachinesOf(ctx, env.Provider, opt.Cluster)
+	c, err := change.Open(ctx, env, how) // without the lock, which must not wait for an image build
 	if err != nil {
 		return nil, err
 	}
-	nodeConf, err := connectJob(ctx, env, j, opt, nodes)
+	nodes := c.Nodes()
+	f, err := c.Facts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	nodeConf, err := connectJob(ctx, c.Cluster, j, opt)
 	if err != nil {
 		return nil, err
 	}
 	step := env.Reporter.Step("Installing add-ons", 0)
 	defer func() { step.End(err) }()
-	held, err := testimages.ImagesOnNodes(ctx, env, nodes)
+	held, err := testimages.ImagesOnNodes(ctx, nodes)
 	if err != nil {
 		return nil, err
 	}
 	lacking := testimages.MissingImages(j.Refs, held)
 	// A node that is down gets the images when it starts.
-	down := xslices.Filter(nodes, func(n provider.Node) bool { return !cluster.IsRunning(n) && !cluster.IsLoadBalancer(n) })
+	down := xslices.Filter(nodes, func(n cluster.Node) bool { return !n.IsRunning() })
 	j.Nodes = append(testimages.NodesMissingImages(nodes, lacking), down...)
 	defer j.Close()
 	if err := j.Prepare(ctx, testimages.MissingAnywhere(lacking), step); err != nil {
@@ -125,7 +124,7 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 		Cluster: opt.Cluster, Kubernetes: f.Kubernetes, Subnets: f.Subnets, PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets,
 		SelfSignedKubelets: nodeConf.SelfSignedKubelet,
 	}
-	_, err = change.Run(ctx, env, how, func(ctx context.Context, _ *change.Cluster) error {
+	_, err = change.Run(ctx, env, how, func(ctx context.Context, _ *change.Change) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.ReadyTimeoutError(opt.Wait))
 		defer cancel()
 		if err := j.Load(ctx, step); err != nil {
@@ -144,28 +143,23 @@ func Install(ctx context.Context, env *cluster.Env, opt Options) (done []string,
 
 // connectJob sets j.Client and checks that the cluster supports the add-ons to install. It returns
 // the configuration of a control plane node.
-func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, nodes []provider.Node) (nodespec.Node, error) {
-	client, dynamic, err := apiaccess.Clients(ctx, env, opt.Cluster)
-	if err != nil {
+func connectJob(ctx context.Context, c *cluster.Cluster, j *Job, opt Options) (nodespec.Node, error) {
+	if err := c.Connect(ctx); err != nil { // it fails without a control plane
 		return nodespec.Node{}, err
 	}
-	i := slices.IndexFunc(nodes, cluster.IsControlPlane)
-	if i < 0 {
-		return nodespec.Node{}, apiservers.ErrNoAPI
-	}
-	nodeConf, err := cluster.NodeConf(ctx, env.Provider, nodes[i])
+	nodeConf, err := c.ControlPlanes()[0].Config(ctx)
 	if err != nil {
 		return nodespec.Node{}, err
 	}
 	if err := j.CheckFamilies(nodeConf.PodSubnets); err != nil {
 		return nodespec.Node{}, err
 	}
-	j.Client = dynamic
+	j.Client = c.Dynamic
 	ctx, cancel := context.WithTimeoutCause(ctx, opt.Wait, cluster.ReadyTimeoutError(opt.Wait))
 	defer cancel()
-	err = j.checkNetwork(ctx, nodeConf.CNI, client)
+	err = j.checkNetwork(ctx, nodeConf.CNI, c.Client)
 	if err == nil {
-		err = j.checkRuntime(ctx, client)
+		err = j.checkRuntime(ctx, c.Client)
 	}
 	return nodeConf, steps.WithCause(ctx, err)
 }
@@ -176,7 +170,7 @@ func connectJob(ctx context.Context, env *cluster.Env, j *Job, opt Options, node
 // network.
 func Uninstall(ctx context.Context, env *cluster.Env, opt Options) error {
 	how := change.Options{Kind: changespec.Addon, Cluster: opt.Cluster}
-	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) error {
+	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) error {
 		if err := c.Connect(ctx); err != nil {
 			return err
 		}

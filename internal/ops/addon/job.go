@@ -16,7 +16,6 @@ import (
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/build"
 	"github.com/kluster-project/kluster/node-image/cache"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Job installs a set of add-ons into a cluster.
@@ -30,7 +29,7 @@ type Job struct {
 	images  *build.Archive // nil if no images need loading
 	release func()
 
-	Nodes  []provider.Node
+	Nodes  []cluster.Node
 	Client dynamic.Interface
 }
 

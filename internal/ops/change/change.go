@@ -3,15 +3,10 @@ package change
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
-
-	"k8s.io/client-go/dynamic"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/etcdmembers"
@@ -35,19 +30,15 @@ type Options struct {
 	// Removing names the nodes that are not worth recovering.
 	Removing []string
 	// Prepare, if set, does slow work such as an image build. It runs before the cluster is locked.
-	Prepare func(context.Context, *Cluster) error
+	Prepare func(context.Context, *Change) error
 	// Amend, if set, completes the verdict before the user's check runs. The next command does not inherit that.
 	Amend func(context.Context, *workload.Verdict)
 }
 
-// Cluster is a cluster that a command is changing.
-type Cluster struct {
-	*cluster.Env
+// Change is one command's change of a cluster.
+type Change struct {
+	*cluster.Cluster
 	Options
-	Machines []provider.Node
-	// Connect sets Client and Dynamic.
-	Client  kubernetes.Interface
-	Dynamic dynamic.Interface
 	// Workloads follows the workloads. It is nil, and there is no verdict, until Begin or BeginAfter.
 	Workloads *workload.Check
 	// Disturbed is true once the command may have stopped pods, which the nodes' history must not blame.
@@ -65,17 +56,25 @@ type Cluster struct {
 }
 
 // Open checks a cluster's state without locking it, as for a dry run.
-func Open(ctx context.Context, env *cluster.Env, opt Options) (*Cluster, error) {
-	c := &Cluster{Env: env, Options: opt, began: time.Now()}
-	if err := c.Reread(ctx); err != nil {
+func Open(ctx context.Context, env *cluster.Env, opt Options) (*Change, error) {
+	c, err := open(ctx, env, opt)
+	if err != nil {
 		return nil, err
 	}
-	return c, clusterstate.Check(ctx, env.Provider, opt.Cluster, clusterstate.For(opt.Kind))
+	return c, clusterstate.Check(ctx, env, c.Name, clusterstate.For(opt.Kind))
+}
+
+func open(ctx context.Context, env *cluster.Env, opt Options) (*Change, error) {
+	opened, err := cluster.Open(ctx, env, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	return &Change{Cluster: opened, Options: opt, began: time.Now()}, nil
 }
 
 // Run calls do with the locked cluster. The context of do is canceled if the lock is lost. If the command
 // disturbs nodes, do must call Begin or Skip. A broken workload is in the verdict, and is not an error.
-func Run(ctx context.Context, env *cluster.Env, opt Options, do func(context.Context, *Cluster) error) (*workload.Verdict, error) {
+func Run(ctx context.Context, env *cluster.Env, opt Options, do func(context.Context, *Change) error) (*workload.Verdict, error) {
 	c, err := Open(ctx, env, opt)
 	if err != nil {
 		return nil, err
@@ -96,7 +95,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options, do func(context.Con
 	if opt.Kind.Recovers == changespec.First {
 		err = c.Recover(ctx)
 	} else {
-		err = c.Reread(ctx) // another command may have just ended
+		err = c.Refresh(ctx) // another command may have just ended
 	}
 	if err != nil {
 		return nil, err
@@ -111,7 +110,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options, do func(context.Con
 
 var errNotBegun = errors.New("internal error: the command has not checked etcd's quorum or measured the workloads")
 
-func (c *Cluster) prepare(ctx context.Context) error {
+func (c *Change) prepare(ctx context.Context) error {
 	if c.Prepare == nil {
 		return nil
 	}
@@ -121,34 +120,20 @@ func (c *Cluster) prepare(ctx context.Context) error {
 	return c.Prepare(ctx, c)
 }
 
-// Reread updates Machines.
-func (c *Cluster) Reread(ctx context.Context) (err error) {
+// Refresh lists the machines again, and forgets what it knew of etcd's members.
+func (c *Change) Refresh(ctx context.Context) error {
 	c.etcd = nil
-	c.Machines, err = cluster.Existing(ctx, c.Provider, c.Cluster)
-	return err
+	return c.Cluster.Refresh(ctx)
 }
 
 // Recovered returns the nodes that killed swaps and upgrades have changed since the last verdict. It needs Begin.
-func (c *Cluster) Recovered() []*NodeChange { return c.stored.Nodes }
+func (c *Change) Recovered() []*NodeChange { return c.stored.Nodes }
 
-// Nodes returns the machines that are Kubernetes nodes.
-func (c *Cluster) Nodes() []provider.Node {
-	return slices.DeleteFunc(slices.Clone(c.Machines), cluster.IsLoadBalancer)
-}
-
-func (c *Cluster) isAllRunning() bool {
-	return len(xslices.Filter(c.Machines, cluster.IsRunning)) == len(c.Machines)
-}
-
-// Connect creates the API clients, unless they exist. It sends no request.
-func (c *Cluster) Connect(ctx context.Context) (err error) {
-	if c.Client == nil {
-		c.Client, c.Dynamic, err = apiaccess.Clients(ctx, c.Env, c.Cluster)
-	}
-	return err
+func (c *Change) isAllRunning() bool {
+	return len(xslices.Filter(c.Machines, cluster.Node.IsRunning)) == len(c.Machines)
 }
 
 // Limit applies Timeout, because API requests are otherwise retried forever.
-func (c *Cluster) Limit(ctx context.Context) (context.Context, context.CancelFunc) {
+func (c *Change) Limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, c.Timeout, cluster.ChangeTimeoutError(c.Timeout))
 }

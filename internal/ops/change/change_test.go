@@ -53,17 +53,17 @@ func optionsOf(kind changespec.Kind) change.Options {
 
 // roll takes node c-2 out of service, and calls during meanwhile.
 func roll(ctx context.Context, c *clustertest.Cluster, opt change.Options, during func() error) (*workload.Verdict, error) {
-	return change.Run(ctx, c.Env, opt, func(ctx context.Context, locked *change.Cluster) error {
+	return change.Run(ctx, c.Env, opt, func(ctx context.Context, locked *change.Change) error {
 		if err := locked.Begin(ctx); err != nil {
 			return err
 		}
-		machine, err := cluster.Machine(ctx, locked.Provider, "c", "c-2")
+		machine, err := cluster.Machine(ctx, locked.Env, "c", "c-2")
 		if err != nil {
 			return err
 		}
 		work := steps.Step[string]{Name: "work", Run: func(string, context.Context, status.Step) error { return during() }}
 		_, err = change.Roll(ctx, locked, []change.Turn[string]{{
-			Node: locked.Node(machine), Steps: []steps.Step[string]{work},
+			Drain: locked.Drain(machine), Steps: []steps.Step[string]{work},
 			Back: steps.Back{Time: time.Minute, Undone: "rolled back"},
 		}})
 		return err
@@ -253,7 +253,7 @@ func TestACommandCannotForgetBegin(t *testing.T) {
 		t.Run(kind.Name, func(t *testing.T) {
 			c, _ := newCluster(t, clustertest.ThreeControlPlanes)
 
-			_, err := change.Run(t.Context(), c.Env, optionsOf(kind), func(context.Context, *change.Cluster) error { return nil })
+			_, err := change.Run(t.Context(), c.Env, optionsOf(kind), func(context.Context, *change.Change) error { return nil })
 
 			if want := kind.Nodes != changespec.Keeps; (err != nil) != want {
 				t.Errorf("got the error %v, want one: %t", err, want)
@@ -266,7 +266,7 @@ func TestBeginChecksTheQuorum(t *testing.T) {
 	c, _ := newCluster(t, clustertest.ThreeControlPlanes)
 	c.LostMembers = []string{"c-1"}
 
-	_, err := change.Run(t.Context(), c.Env, optionsOf(changespec.Certs), func(ctx context.Context, locked *change.Cluster) error {
+	_, err := change.Run(t.Context(), c.Env, optionsOf(changespec.Certs), func(ctx context.Context, locked *change.Change) error {
 		return locked.Begin(ctx, "c-2")
 	})
 
@@ -278,7 +278,7 @@ func TestBeginChecksTheQuorum(t *testing.T) {
 func TestPrepareRunsWithoutTheLock(t *testing.T) {
 	c, _ := newCluster(t, clustertest.ThreeControlPlanes)
 	var locked []bool
-	noteLock := func(ctx context.Context, _ *change.Cluster) error {
+	noteLock := func(ctx context.Context, _ *change.Change) error {
 		locked = append(locked, c.Locked(ctx, t))
 		return nil
 	}

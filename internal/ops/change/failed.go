@@ -57,18 +57,18 @@ func (n *NodeChange) ways(clusterName string) []failure.Option {
 }
 
 // HasFailed reports whether a change of a node has failed, and left it out of service.
-func (c *Cluster) HasFailed(node string) bool {
+func (c *Change) HasFailed(node string) bool {
 	return slices.ContainsFunc(c.record.Nodes, func(n *NodeChange) bool { return n.Name == node && n.hasFailed() })
 }
 
 // checkFailed returns an error if the command would put a second change on top of a failed one. Otherwise it warns.
-func (c *Cluster) checkFailed() error {
+func (c *Change) checkFailed() error {
 	for _, n := range xslices.Filter(c.record.Nodes, (*NodeChange).hasFailed) {
 		isRetry := n.isFailedUpgrade() && c.Kind.Name == n.Command
 		switch {
 		case isRetry, slices.Contains(c.Removing, n.Name):
 		case c.Kind.Trial:
-			return n.failedError(c.Cluster)
+			return n.failedError(c.Name)
 		default:
 			c.warnOfFailure(n)
 		}
@@ -76,8 +76,8 @@ func (c *Cluster) checkFailed() error {
 	return nil
 }
 
-func (c *Cluster) warnOfFailure(n *NodeChange) {
-	err := n.failedError(c.Cluster)
+func (c *Change) warnOfFailure(n *NodeChange) {
+	err := n.failedError(c.Name)
 	c.Reporter.Note("warning: %v", err)
 	for _, hint := range failure.Hints(err) {
 		c.Reporter.Note("  %s", hint)
@@ -86,8 +86,7 @@ func (c *Cluster) warnOfFailure(n *NodeChange) {
 
 // WarnOfFailures names the nodes that a failed change has left out of service, for a command that recovers none.
 func WarnOfFailures(ctx context.Context, env *cluster.Env, name string) {
-	c := &Cluster{Env: env, Options: Options{Cluster: name}}
-	if c.Reread(ctx) == nil && c.readRecord(ctx) == nil { // the command itself reports a node that it cannot read
+	if c, err := withRecord(ctx, env, name); err == nil { // the command itself reports a node that it cannot read
 		_ = c.checkFailed() // only a trial gets an error
 	}
 }

@@ -13,15 +13,15 @@ import (
 )
 
 // Etcd returns etcd's members and their health.
-func (c *Cluster) Etcd(ctx context.Context) (members etcdmembers.List, err error) {
+func (c *Change) Etcd(ctx context.Context) (members etcdmembers.List, err error) {
 	if c.etcd == nil {
-		c.etcd, err = etcdmembers.Read(ctx, c.Env, c.Machines)
+		c.etcd, err = etcdmembers.Read(ctx, c.Machines)
 	}
 	return c.etcd, err
 }
 
 // CheckQuorum returns an error if the command would put etcd's quorum at risk by acting on the named nodes.
-func (c *Cluster) CheckQuorum(ctx context.Context, nodes ...string) error {
+func (c *Change) CheckQuorum(ctx context.Context, nodes ...string) error {
 	if !c.affectsEtcd(nodes) {
 		return nil
 	}
@@ -51,8 +51,8 @@ func (c *Cluster) CheckQuorum(ctx context.Context, nodes ...string) error {
 }
 
 // affectsEtcd is false if CheckQuorum need not ask etcd.
-func (c *Cluster) affectsEtcd(nodes []string) bool {
-	controlPlanes := cluster.NodeNames(xslices.Filter(c.Machines, cluster.IsControlPlane))
+func (c *Change) affectsEtcd(nodes []string) bool {
+	controlPlanes := cluster.NodeNames(xslices.Filter(c.Machines, cluster.Node.IsControlPlane))
 	mayBeMember := slices.ContainsFunc(nodes, func(name string) bool {
 		return slices.Contains(controlPlanes, name) || !slices.Contains(cluster.NodeNames(c.Machines), name)
 	})
@@ -69,14 +69,14 @@ func (c *Cluster) affectsEtcd(nodes []string) bool {
 	}
 }
 
-func (c *Cluster) checkOutage(voters etcdmembers.List, nodes []string) error {
+func (c *Change) checkOutage(voters etcdmembers.List, nodes []string) error {
 	quorum := cluster.Quorum(len(voters))
 	left := len(voters.Without(nodes).Up())
 	if len(voters.Up()) < quorum || left >= quorum {
 		return nil
 	}
 
-	hint := "use --force to continue anyway, or stop the whole cluster with kluster stop " + c.Cluster
+	hint := "use --force to continue anyway, or stop the whole cluster with kluster stop " + c.Name
 	if down := voters.Down(); len(down) > 0 {
 		hint = fmt.Sprintf("start or repair the unhealthy control plane %s first, or use --force to continue anyway", down)
 	}

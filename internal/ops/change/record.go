@@ -102,7 +102,7 @@ type SwapDetails struct {
 	Followed int `json:"followed"`
 }
 
-func (c *Cluster) readRecord(ctx context.Context) error {
+func (c *Change) readRecord(ctx context.Context) error {
 	found, err := readNewest[record](ctx, c, recordFile)
 	if err != nil {
 		return err
@@ -112,14 +112,14 @@ func (c *Cluster) readRecord(ctx context.Context) error {
 	return nil
 }
 
-func (c *Cluster) writeRecord(ctx context.Context) error {
+func (c *Change) writeRecord(ctx context.Context) error {
 	c.record.header = c.record.next()
 	return c.write(ctx, recordFile, c.record)
 }
 
 // SaveRecord stores the command's baseline and the state of its nodes. Only a trial fails without that: a
 // full disk must not keep a user from removing or stopping nodes.
-func (c *Cluster) SaveRecord(ctx context.Context) error {
+func (c *Change) SaveRecord(ctx context.Context) error {
 	c.ownsRecord = true
 	c.record.Command = c.Kind.Name
 	c.record.Baseline = c.currentBaseline()
@@ -132,36 +132,36 @@ func (c *Cluster) SaveRecord(ctx context.Context) error {
 	return err
 }
 
-func (c *Cluster) setState(ctx context.Context, n *NodeChange, state NodeState) error {
+func (c *Change) setState(ctx context.Context, n *NodeChange, state NodeState) error {
 	n.State = state
 	return c.SaveRecord(ctx)
 }
 
 // deleteRecord keeps only the nodes that are unfinished.
-func (c *Cluster) deleteRecord(ctx context.Context) error {
+func (c *Change) deleteRecord(ctx context.Context) error {
 	c.record = record{header: c.record.header, Nodes: c.record.unfinished()}
 	return c.writeRecord(ctx)
 }
 
-func (c *Cluster) currentBaseline() baseline {
+func (c *Change) currentBaseline() baseline {
 	return baseline{Baseline: c.Workloads.Baseline(), Check: c.checkDigest()}
 }
 
 // checkDigest keeps the command line out of the nodes, because it may hold credentials.
-func (c *Cluster) checkDigest() string {
+func (c *Change) checkDigest() string {
 	if c.Check == "" {
 		return ""
 	}
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(c.Check)))
 }
 
-func (c *Cluster) readBaseline(ctx context.Context) (err error) {
+func (c *Change) readBaseline(ctx context.Context) (err error) {
 	c.stored, err = readNewest[storedBaseline](ctx, c, baselineFile)
 	return err
 }
 
 // leaveBaseline stores a baseline for the next swap or upgrade.
-func (c *Cluster) leaveBaseline(ctx context.Context, b baseline, nodes []*NodeChange) error {
+func (c *Change) leaveBaseline(ctx context.Context, b baseline, nodes []*NodeChange) error {
 	next := storedBaseline{header: c.stored.next(), baseline: b, Nodes: nodes}
 	if next.isEmpty() && c.stored.isEmpty() {
 		return nil
@@ -182,7 +182,7 @@ func (r record) doneNodes() []*NodeChange {
 }
 
 // closeRecord ends the record of this command. verdict is nil if the command has failed.
-func (c *Cluster) closeRecord(ctx context.Context) error {
+func (c *Change) closeRecord(ctx context.Context) error {
 	var err error
 	switch {
 	case c.unconfirmed != nil:
@@ -197,7 +197,7 @@ func (c *Cluster) closeRecord(ctx context.Context) error {
 }
 
 // leaveUnjudged hands on the baseline of a trial that has no verdict.
-func (c *Cluster) leaveUnjudged(ctx context.Context, b baseline, recovered []*NodeChange) error {
+func (c *Change) leaveUnjudged(ctx context.Context, b baseline, recovered []*NodeChange) error {
 	if len(b.Workloads) == 0 { // they could not be read, so an earlier baseline is better
 		b.Baseline = c.stored.Baseline
 	}

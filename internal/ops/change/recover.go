@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/nodeupgrade"
@@ -52,30 +51,30 @@ func IsUpgrading(ctx context.Context, env *cluster.Env, name string) (bool, erro
 	return slices.ContainsFunc(c.record.unfinished(), func(n *NodeChange) bool { return n.Upgrade != nil }), nil
 }
 
-func withRecord(ctx context.Context, env *cluster.Env, name string) (*Cluster, error) {
-	c := &Cluster{Env: env, Options: Options{Cluster: name}}
-	if err := c.Reread(ctx); err != nil {
+func withRecord(ctx context.Context, env *cluster.Env, name string) (*Change, error) {
+	c, err := open(ctx, env, Options{Cluster: name})
+	if err != nil {
 		return nil, err
 	}
 	return c, c.readRecord(ctx)
 }
 
 // HasUnfinishedNodes reports whether Recover would have to change a node.
-func (c *Cluster) HasUnfinishedNodes(ctx context.Context) bool {
+func (c *Change) HasUnfinishedNodes(ctx context.Context) bool {
 	return c.readRecord(ctx) == nil && len(c.record.unfinished()) > 0
 }
 
-// Recover is Cluster.Recover for the commands that take the lock without Run. They call it first.
+// Recover is Change.Recover for the commands that take the lock without Run. They call it first.
 func Recover(ctx context.Context, env *cluster.Env, kind changespec.Kind, name string) error {
-	c := &Cluster{Env: env, Options: Options{Kind: kind, Cluster: name}}
-	if err := c.Reread(ctx); err != nil {
+	c, err := open(ctx, env, Options{Kind: kind, Cluster: name})
+	if err != nil {
 		return err
 	}
 	return c.lockAndRecover(ctx)
 }
 
 // lockAndRecover takes the lock only if there is a record, and releases it again.
-func (c *Cluster) lockAndRecover(ctx context.Context) error {
+func (c *Change) lockAndRecover(ctx context.Context) error {
 	if err := c.readRecord(ctx); err != nil {
 		return err
 	}
@@ -83,7 +82,7 @@ func (c *Cluster) lockAndRecover(ctx context.Context) error {
 		return nil
 	}
 
-	ctx, unlock, err := clusterlock.Acquire(ctx, c.Env, c.Kind, c.Cluster, c.Machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, c.Env, c.Kind, c.Name, c.Machines)
 	if err != nil {
 		return err
 	}
@@ -94,8 +93,8 @@ func (c *Cluster) lockAndRecover(ctx context.Context) error {
 // Recover puts the running nodes back into service that an earlier command has left unfinished, and deletes
 // its record. The baseline of a swap or an upgrade remains for the next one. A node that cannot be recovered
 // stays in the record, and is an error only for a swap or an upgrade. The cluster must be locked.
-func (c *Cluster) Recover(ctx context.Context) error {
-	if err := c.Reread(ctx); err != nil {
+func (c *Change) Recover(ctx context.Context) error {
+	if err := c.Refresh(ctx); err != nil {
 		return err
 	}
 	if err := c.readRecord(ctx); err != nil {
@@ -121,7 +120,7 @@ func (c *Cluster) Recover(ctx context.Context) error {
 }
 
 // handOver stores what the next swap or upgrade needs of the record.
-func (c *Cluster) handOver(ctx context.Context) error {
+func (c *Change) handOver(ctx context.Context) error {
 	if err := c.readBaseline(ctx); err != nil {
 		return err
 	}
@@ -136,22 +135,22 @@ func (c *Cluster) handOver(ctx context.Context) error {
 }
 
 // keepsBaseline reports whether the record's baseline is for this command, or for a start that is still to come.
-func (c *Cluster) keepsBaseline() bool {
+func (c *Change) keepsBaseline() bool {
 	if c.record.Command == changespec.Stop.Name {
 		return c.Kind.Recovers == changespec.AfterStart || !c.isAllRunning()
 	}
 	return c.record.Command == c.Kind.Name && !c.Kind.Trial
 }
 
-func (c *Cluster) recoverNodes(ctx context.Context) error {
+func (c *Change) recoverNodes(ctx context.Context) error {
 	hasRecovered := false
 	for _, n := range c.record.unfinished() {
-		machine, exists := xslices.Find(c.Machines, func(m provider.Node) bool { return m.Name == n.Name })
+		machine, exists := xslices.Find(c.Machines, func(m cluster.Node) bool { return m.Name == n.Name })
 		if !exists {
 			n.State = Undone
 			continue
 		}
-		if !cluster.IsRunning(machine) || slices.Contains(c.Removing, n.Name) || n.isFailedUpgrade() {
+		if !machine.IsRunning() || slices.Contains(c.Removing, n.Name) || n.isFailedUpgrade() {
 			continue
 		}
 
@@ -172,7 +171,7 @@ func (c *Cluster) recoverNodes(ctx context.Context) error {
 	return steps.Do(ctx, c.Reporter, "settle", "Waiting for pods to start", c.awaitStartingPods)
 }
 
-func (c *Cluster) recoverNode(ctx context.Context, machine provider.Node, n *NodeChange) error {
+func (c *Change) recoverNode(ctx context.Context, machine cluster.Node, n *NodeChange) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, recoveryTimeout, cluster.ChangeTimeoutError(recoveryTimeout))
 	defer cancel()
 
@@ -185,11 +184,11 @@ func (c *Cluster) recoverNode(ctx context.Context, machine provider.Node, n *Nod
 	return err
 }
 
-func (c *Cluster) returnToService(ctx context.Context, machine provider.Node, n *NodeChange, step status.Step) error {
+func (c *Change) returnToService(ctx context.Context, machine cluster.Node, n *NodeChange, step status.Step) error {
 	if err := c.Connect(ctx); err != nil {
 		return err
 	}
-	node := c.Node(machine)
+	node := c.Drain(machine)
 	node.Work = n.Command
 
 	outcome := Undone
@@ -211,9 +210,9 @@ func (c *Cluster) returnToService(ctx context.Context, machine provider.Node, n 
 }
 
 // finishOrUndo finishes an upgrade, which kubeadm cannot undo in general. It undoes a swap that is not permanent.
-func (c *Cluster) finishOrUndo(ctx context.Context, node *drain.Node, n *NodeChange, step status.Step) (NodeState, error) {
+func (c *Change) finishOrUndo(ctx context.Context, node *drain.Drain, n *NodeChange, step status.Step) (NodeState, error) {
 	if c.Kind.Recovers == changespec.AfterStart {
-		if err := innode.WaitBooted(ctx, c.Provider, node.Machine); err != nil {
+		if err := node.Node.WaitBooted(ctx); err != nil {
 			return "", err
 		}
 	}
@@ -221,22 +220,22 @@ func (c *Cluster) finishOrUndo(ctx context.Context, node *drain.Node, n *NodeCha
 		if err := c.balance(ctx, node, false); err != nil {
 			return "", err
 		}
-		return Done, nodeupgrade.New(node, *n.Upgrade, c.Machines).Finish(ctx, step)
+		return Done, nodeupgrade.New(node, *n.Upgrade).Finish(ctx, step)
 	}
 
-	isPermanent, err := c.isSwapPermanent(ctx, node, n)
+	isPermanent, err := c.isSwapPermanent(ctx, node.Node, n)
 	if err != nil {
 		return "", err
 	}
 	if isPermanent {
-		c.finishSwap(ctx, node, n)
+		c.finishSwap(ctx, node.Node, n)
 		return Done, nil
 	}
 	return Undone, c.undoSwap(ctx, node, n, step)
 }
 
 // awaitStartingPods keeps the command from measuring, testing or saving the pods that the drain has just moved.
-func (c *Cluster) awaitStartingPods(ctx context.Context, step status.Step) error {
+func (c *Change) awaitStartingPods(ctx context.Context, step status.Step) error {
 	bounded, cancel := context.WithTimeout(ctx, settleTimeout)
 	defer cancel()
 	_ = wait.Poll(bounded, wait.EveryExpensive(settlePoll), func(ctx context.Context) (bool, error) {

@@ -41,7 +41,7 @@ func halfSwapped(t *testing.T) *clustertest.Cluster {
 
 func runIdle(t *testing.T, c *clustertest.Cluster, kind changespec.Kind) error {
 	t.Helper()
-	_, err := change.Run(t.Context(), c.Env, optionsOf(kind), func(_ context.Context, locked *change.Cluster) error {
+	_, err := change.Run(t.Context(), c.Env, optionsOf(kind), func(_ context.Context, locked *change.Change) error {
 		locked.Skip()
 		return nil
 	})

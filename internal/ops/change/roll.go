@@ -18,12 +18,11 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Turn is the change of one node, which needs the node out of service.
 type Turn[T any] struct {
-	Node  *drain.Node
+	Drain *drain.Drain
 	Title string
 	// Change, if set, is the turn's entry in the record. Roll sets its name, command and state.
 	Change *NodeChange
@@ -38,10 +37,10 @@ type Turn[T any] struct {
 	Back steps.Back
 }
 
-// Node returns a node of the connected cluster for a Turn.
-func (c *Cluster) Node(machine provider.Node) *drain.Node {
-	return &drain.Node{
-		Env: c.Env, Machine: machine, Cluster: c.Nodes(), Client: c.Client, Force: c.Force, Work: c.Kind.Name,
+// Drain returns the drain of a node of the connected cluster, for a Turn.
+func (c *Change) Drain(machine cluster.Node) *drain.Drain {
+	return &drain.Drain{
+		Cluster: c.Cluster, Node: machine, Force: c.Force, Work: c.Kind.Name,
 		IsBroken: func(ctx context.Context, pods []corev1.Pod) bool {
 			return c.Workloads != nil && c.Workloads.IsBroken(ctx, pods)
 		},
@@ -49,16 +48,16 @@ func (c *Cluster) Node(machine provider.Node) *drain.Node {
 }
 
 // Refuse returns an error if a node cannot be taken out of service. It changes nothing.
-func (c *Cluster) Refuse(ctx context.Context, n *drain.Node) error {
+func (c *Change) Refuse(ctx context.Context, n *drain.Drain) error {
 	if err := c.refuseDrain(ctx, n); err != nil {
 		return err
 	}
-	return c.CheckQuorum(ctx, n.Machine.Name)
+	return c.CheckQuorum(ctx, n.Node.Name)
 }
 
-func (c *Cluster) refuseDrain(ctx context.Context, n *drain.Node) error {
+func (c *Change) refuseDrain(ctx context.Context, n *drain.Drain) error {
 	if c.Kind.Nodes != changespec.Removes {
-		if err := n.CheckReady(ctx, c.Cluster); err != nil {
+		if err := n.CheckReady(ctx); err != nil {
 			return err
 		}
 	}
@@ -70,14 +69,14 @@ func (c *Cluster) refuseDrain(ctx context.Context, n *drain.Node) error {
 
 // Roll changes one node after the other, and stops at the first failure. It returns how long each finished
 // turn took, even on error.
-func Roll[T any](ctx context.Context, c *Cluster, turns []Turn[T]) ([]time.Duration, error) {
+func Roll[T any](ctx context.Context, c *Change, turns []Turn[T]) ([]time.Duration, error) {
 	if c.Workloads == nil {
 		return nil, errNotBegun
 	}
 	for i, t := range turns {
 		if t.Skip == "" {
-			turns[i].Change = c.addToRecord(t.Node, t.Change)
-			t.Node.WarnOfEmptyDirs(ctx)
+			turns[i].Change = c.addToRecord(t.Drain, t.Change)
+			t.Drain.WarnOfEmptyDirs(ctx)
 		}
 	}
 
@@ -85,18 +84,18 @@ func Roll[T any](ctx context.Context, c *Cluster, turns []Turn[T]) ([]time.Durat
 	for _, t := range turns {
 		began := time.Now()
 		if err := t.take(ctx, c); err != nil {
-			return took, fmt.Errorf("node %s: %w", t.Node.Machine.Name, err)
+			return took, fmt.Errorf("node %s: %w", t.Drain.Node.Name, err)
 		}
 		took = append(took, time.Since(began))
-		c.Workloads.Changed(t.Node.Machine.Name)
+		c.Workloads.Changed(t.Drain.Node.Name)
 	}
 	return took, nil
 }
 
 // addToRecord lists a node's turn. The record is written when the first turn begins.
-func (c *Cluster) addToRecord(n *drain.Node, change *NodeChange) *NodeChange {
+func (c *Change) addToRecord(n *drain.Drain, change *NodeChange) *NodeChange {
 	change = cmp.Or(change, &NodeChange{})
-	change.Name = n.Machine.Name
+	change.Name = n.Node.Name
 	change.Command = c.Kind.Name
 	change.State = Pending
 	for _, failed := range c.record.Nodes { // this turn takes its place
@@ -109,12 +108,12 @@ func (c *Cluster) addToRecord(n *drain.Node, change *NodeChange) *NodeChange {
 	return change
 }
 
-func (t Turn[T]) take(ctx context.Context, c *Cluster) (err error) {
+func (t Turn[T]) take(ctx context.Context, c *Change) (err error) {
 	ctx, cancel := c.Limit(ctx)
 	defer cancel()
 	if t.Skip != "" {
 		c.Reporter.Note("%s", t.Skip)
-		return t.Node.Uncordon(ctx) // an earlier release may have left its cordon
+		return t.Drain.Uncordon(ctx) // an earlier release may have left its cordon
 	}
 
 	whole := c.Reporter.Step(t.Title, 0)
@@ -122,17 +121,17 @@ func (t Turn[T]) take(ctx context.Context, c *Cluster) (err error) {
 	err = steps.Run(ctx, t.State, whole, t.Back, t.plan(c))
 	t.Change.noteFailure(ctx, err)
 	if t.Change.hasFailed() {
-		return failure.With(err, t.Change.ways(c.Cluster)...)
+		return failure.With(err, t.Change.ways(c.Name)...)
 	}
 	if _, isStuck := errors.AsType[*steps.UndoError](err); isStuck {
-		return failure.With(err, failure.Hint("put the node back into service: kluster start %s", c.Cluster))
+		return failure.With(err, failure.Hint("put the node back into service: kluster start %s", c.Name))
 	}
 	return err
 }
 
 // plan puts the steps that all commands share around the command's own.
-func (t Turn[T]) plan(c *Cluster) []steps.Step[T] {
-	n := t.Node
+func (t Turn[T]) plan(c *Change) []steps.Step[T] {
+	n := t.Drain
 	quiet := func(name string, run, undo func(context.Context) error) steps.Step[T] {
 		step := steps.Step[T]{Name: name, Run: func(_ T, ctx context.Context, _ status.Step) error { return run(ctx) }}
 		if undo != nil {
@@ -158,12 +157,12 @@ func (t Turn[T]) plan(c *Cluster) []steps.Step[T] {
 		quiet("cordon", cordon, undoCordon),
 		{Name: "drain", Title: "Draining the node", Run: func(_ T, ctx context.Context, step status.Step) error {
 			c.Disturbed = true
-			return n.Drain(ctx, step)
+			return n.Evict(ctx, step)
 		}},
 	}
 
 	// Begin has checked the quorum before the first turn. This check is for a member that was lost since.
-	quorum := quiet("quorum", func(ctx context.Context) error { return c.CheckQuorum(ctx, n.Machine.Name) }, nil)
+	quorum := quiet("quorum", func(ctx context.Context) error { return c.CheckQuorum(ctx, n.Node.Name) }, nil)
 	quorum.After = []string{"cordon"}
 	quorum.When = func(T) bool { return !n.HalfChanged }
 	leaving := quiet("leave the load balancer", leave, rejoin)
@@ -189,28 +188,27 @@ func (t Turn[T]) withRollback(plan []steps.Step[T]) []steps.Step[T] {
 		}
 		plan[i].Undo = func(state T, ctx context.Context) error {
 			err := step.Undo(state, ctx)
-			t.Node.HalfChanged = t.Node.HalfChanged || err != nil
+			t.Drain.HalfChanged = t.Drain.HalfChanged || err != nil
 			return err
 		}
 	}
 	return plan
 }
 
-func (t Turn[T]) check(ctx context.Context, c *Cluster, step status.Step) error {
-	if t.Node.HalfChanged { // it is out of service already
+func (t Turn[T]) check(ctx context.Context, c *Change, step status.Step) error {
+	if t.Drain.HalfChanged { // it is out of service already
 		return nil
 	}
-	if err := c.Reread(ctx); err != nil {
+	if err := c.Refresh(ctx); err != nil {
 		return err
 	}
-	t.Node.Cluster = c.Nodes()
 
 	if t.Check != nil {
 		if err := t.Check(ctx); err != nil {
 			return err
 		}
 	}
-	if err := c.refuseDrain(ctx, t.Node); err != nil {
+	if err := c.refuseDrain(ctx, t.Drain); err != nil {
 		return err
 	}
 	if t.Warn != nil {
@@ -218,13 +216,13 @@ func (t Turn[T]) check(ctx context.Context, c *Cluster, step status.Step) error 
 			return err
 		}
 	}
-	if !t.Node.CanDrain(ctx) {
+	if !t.Drain.CanDrain(ctx) {
 		return context.Cause(ctx)
 	}
-	return t.Node.AwaitBudgets(ctx, step)
+	return t.Drain.AwaitBudgets(ctx, step)
 }
 
-func (c *Cluster) cordon(ctx context.Context, n *drain.Node, change *NodeChange) error {
+func (c *Change) cordon(ctx context.Context, n *drain.Drain, change *NodeChange) error {
 	if change.hasFailed() { // it is cordoned, and half changed until this turn ends
 		return nil
 	}
@@ -235,7 +233,7 @@ func (c *Cluster) cordon(ctx context.Context, n *drain.Node, change *NodeChange)
 }
 
 // leave takes a node out of the load balancer.
-func (c *Cluster) leave(ctx context.Context, n *drain.Node, change *NodeChange) error {
+func (c *Change) leave(ctx context.Context, n *drain.Drain, change *NodeChange) error {
 	change.Failure = ""
 	if err := c.setState(ctx, change, Changing); err != nil {
 		return err
@@ -244,20 +242,20 @@ func (c *Cluster) leave(ctx context.Context, n *drain.Node, change *NodeChange) 
 }
 
 // balance sends new connections to all API servers, with or without the node's.
-func (c *Cluster) balance(ctx context.Context, n *drain.Node, withNode bool) error {
+func (c *Change) balance(ctx context.Context, n *drain.Drain, withNode bool) error {
 	if !n.IsHAControlPlane() {
 		return nil
 	}
-	members, err := apiservers.Members(ctx, c.Provider, xslices.Filter(c.Machines, cluster.IsControlPlane))
+	members, err := apiservers.Members(ctx, xslices.Filter(c.Machines, cluster.Node.IsControlPlane))
 	if err != nil {
 		return err
 	}
-	members = xslices.Filter(members, func(m apiservers.Member) bool { return withNode || m.ID != n.Machine.ID })
-	return apiservers.Set(ctx, c.Provider, nil, apiservers.Balancers(c.Machines), apiservers.Backends(members))
+	members = xslices.Filter(members, func(m apiservers.Member) bool { return withNode || m.ID != n.Node.ID })
+	return apiservers.Set(ctx, nil, apiservers.Balancers(c.Machines), apiservers.Backends(members))
 }
 
 // release ends a node's turn. The pods that have waited for the node get their full time from now on.
-func (c *Cluster) release(ctx context.Context, n *drain.Node, change *NodeChange, outcome NodeState) error {
+func (c *Change) release(ctx context.Context, n *drain.Drain, change *NodeChange, outcome NodeState) error {
 	if err := n.Uncordon(ctx); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/dynamic"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -14,7 +13,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -25,19 +23,19 @@ import (
 // This file has the steps of a runtime swap that its recovery needs too.
 
 // isSwapPermanent reports whether a node has its new software, and would keep it after a reboot.
-func (c *Cluster) isSwapPermanent(ctx context.Context, n *drain.Node, change *NodeChange) (bool, error) {
+func (c *Change) isSwapPermanent(ctx context.Context, n cluster.Node, change *NodeChange) (bool, error) {
 	if change.Swap == nil {
 		return false, nil
 	}
-	conf, err := cluster.NodeConf(ctx, c.Provider, n.Machine)
+	conf, err := n.Config(ctx)
 	if err != nil {
 		return false, err
 	}
-	installed, err := imageparts.Manifest(ctx, c.Env, n.Machine)
+	installed, err := imageparts.Manifest(ctx, n)
 	if err != nil {
 		return false, err
 	}
-	isSwitching, err := imageparts.IsSwitching(ctx, c.Env, n.Machine)
+	isSwitching, err := imageparts.IsSwitching(ctx, n)
 	if err != nil {
 		return false, err
 	}
@@ -51,8 +49,8 @@ func (c *Cluster) isSwapPermanent(ctx context.Context, n *drain.Node, change *No
 func (s Software) runtimes() agentapi.Runtimes { return agentapi.RuntimesOf(s.Runtime, s.OCIRuntime) }
 
 // finishSwap updates the checkpoints unless the killed command has, because that cannot be repeated.
-func (c *Cluster) finishSwap(ctx context.Context, n *drain.Node, change *NodeChange) {
-	reply, err := agentclient.Call(ctx, c.Env, n.Machine, agentapi.StepConfig)
+func (c *Change) finishSwap(ctx context.Context, n cluster.Node, change *NodeChange) {
+	reply, err := agentclient.Call(ctx, n, agentapi.StepConfig)
 	if err != nil {
 		c.warnOfCheckpoints(err)
 	} else if CountFollowed(reply.Config) == change.Swap.Followed {
@@ -70,64 +68,64 @@ func CountFollowed(config agentapi.Config) int {
 }
 
 // FollowSwap updates a node's checkpoints, so that a reset keeps its new runtime.
-func (c *Cluster) FollowSwap(ctx context.Context, n *drain.Node, change *NodeChange) {
+func (c *Change) FollowSwap(ctx context.Context, n cluster.Node, change *NodeChange) {
 	follow := agentapi.FollowSwap{
 		Swap:   agentapi.Swap{From: change.From.runtimes(), To: change.To.runtimes()},
 		Before: change.Swap.Config, Generated: change.Swap.Generated, Images: change.Swap.Images,
 	}
-	if err := agentclient.Do(ctx, c.Env, n.Machine, agentapi.StepFollowSwap.With(follow)); err != nil {
+	if err := agentclient.Do(ctx, n, agentapi.StepFollowSwap.With(follow)); err != nil {
 		c.warnOfCheckpoints(err)
 	}
 }
 
-func (c *Cluster) warnOfCheckpoints(err error) {
+func (c *Change) warnOfCheckpoints(err error) {
 	c.Reporter.Note("warning: the cluster cannot be reset to its existing checkpoints: %v", err)
 }
 
-func (c *Cluster) undoSwap(ctx context.Context, n *drain.Node, change *NodeChange, step status.Step) error {
+func (c *Change) undoSwap(ctx context.Context, n *drain.Drain, change *NodeChange, step status.Step) error {
 	if change.Swap != nil { // the node may have recorded the new runtime
-		if err := RecordRuntime(ctx, n, change.From); err != nil {
+		if err := RecordRuntime(ctx, n.Node, change.From); err != nil {
 			return err
 		}
 	}
 	if err := c.RestoreRuntime(ctx, n, step); err != nil {
 		return err
 	}
-	return c.clearLegacyMark(ctx, n.Machine)
+	return c.clearLegacyMark(ctx, n.Node)
 }
 
 // RecordRuntime sets the runtimes that a node starts when it boots or is restored.
-func RecordRuntime(ctx context.Context, n *drain.Node, s Software) error {
-	return n.Do(ctx, nodespec.RuntimeCommand("record", s.Runtime, s.OCIRuntime, s.IsOCIChosen)...)
+func RecordRuntime(ctx context.Context, n cluster.Node, s Software) error {
+	return n.Run(ctx, nodespec.RuntimeCommand("record", s.Runtime, s.OCIRuntime, s.IsOCIChosen)...)
 }
 
 // RestoreRuntime starts the runtime that is recorded in a node's configuration, and waits for the node.
-func (c *Cluster) RestoreRuntime(ctx context.Context, n *drain.Node, step status.Step) error {
-	runtime, err := cluster.RuntimeOf(ctx, c.Provider, n.Machine)
+func (c *Change) RestoreRuntime(ctx context.Context, n *drain.Drain, step status.Step) error {
+	runtime, err := n.Node.Runtime(ctx)
 	if err != nil {
 		return err
 	}
 
-	FreeSockets(ctx, n)
+	FreeSockets(ctx, n.Node)
 	started := time.Now()
-	if err := n.Do(ctx, "kluster-node", "runtime", "restore"); err != nil {
+	if err := n.Node.Run(ctx, "kluster-node", "runtime", "restore"); err != nil {
 		return err
 	}
 	if err := AwaitRuntime(ctx, n, runtime, started, step); err != nil {
 		return err
 	}
-	return c.LabelRuntime(ctx, n, runtime)
+	return c.LabelRuntime(ctx, n.Node, runtime)
 }
 
 // FreeSockets removes the empty directories that appear when a pod mounts the socket of a stopped
 // runtime. They would keep that runtime from starting.
-func FreeSockets(ctx context.Context, n *drain.Node) {
+func FreeSockets(ctx context.Context, n cluster.Node) {
 	sockets := xslices.FlatMap(cri.All(), func(r cri.Runtime) []string { return r.MountableSockets })
-	_ = n.Do(ctx, append([]string{"rmdir"}, xslices.Distinct(sockets)...)...) // most are not directories
+	_ = n.Run(ctx, append([]string{"rmdir"}, xslices.Distinct(sockets)...)...) // most are not directories
 }
 
 // AwaitRuntime waits until a node whose kubelet was started is Ready and reports the given runtime.
-func AwaitRuntime(ctx context.Context, n *drain.Node, runtime cri.Runtime, started time.Time, step status.Step) error {
+func AwaitRuntime(ctx context.Context, n *drain.Drain, runtime cri.Runtime, started time.Time, step status.Step) error {
 	return n.Await(ctx, step, started, func(info corev1.NodeSystemInfo) string {
 		if now, ok := cri.Reported(info.ContainerRuntimeVersion); !ok || now.Name != runtime.Name {
 			return "the node reports runtime " + info.ContainerRuntimeVersion
@@ -138,8 +136,8 @@ func AwaitRuntime(ctx context.Context, n *drain.Node, runtime cri.Runtime, start
 
 // LabelRuntime labels a Node with the OCI runtimes that its container runtime supports, and creates a
 // RuntimeClass for each. It also updates kubeadm's CRI socket annotation.
-func (c *Cluster) LabelRuntime(ctx context.Context, n *drain.Node, runtime cri.Runtime) error {
-	installed, err := imageparts.Manifest(ctx, c.Env, n.Machine)
+func (c *Change) LabelRuntime(ctx context.Context, n cluster.Node, runtime cri.Runtime) error {
+	installed, err := imageparts.Manifest(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -154,21 +152,21 @@ func (c *Cluster) LabelRuntime(ctx context.Context, n *drain.Node, runtime cri.R
 	}
 
 	meta := map[string]any{"labels": labels}
-	object, err := n.Object(ctx)
+	object, err := c.NodeObject(ctx, n.Name)
 	if err != nil {
 		return err
 	}
 	if _, annotated := object.Annotations[cri.SocketAnnotation]; annotated {
 		meta["annotations"] = map[string]any{cri.SocketAnnotation: runtime.Socket}
 	}
-	if err := n.Patch(ctx, map[string]any{"metadata": meta}); err != nil {
+	if err := c.PatchNode(ctx, n.Name, map[string]any{"metadata": meta}); err != nil {
 		return err
 	}
-	return ApplyRuntimeClasses(ctx, c.Dynamic, supported)
+	return c.ApplyRuntimeClasses(ctx, supported)
 }
 
 // ApplyRuntimeClasses creates the RuntimeClasses for the named OCI runtimes.
-func ApplyRuntimeClasses(ctx context.Context, client dynamic.Interface, names []string) error {
+func (c *Change) ApplyRuntimeClasses(ctx context.Context, names []string) error {
 	table, err := addonspec.Load()
 	if err != nil {
 		return err
@@ -177,11 +175,5 @@ func ApplyRuntimeClasses(ctx context.Context, client dynamic.Interface, names []
 	if err != nil {
 		return err
 	}
-	for _, o := range classes {
-		err := apicall.Persist(ctx, "applying "+o.GetKind()+" "+o.GetName(), func(ctx context.Context) error { return apicall.ApplyObject(ctx, client, o) })
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return c.Apply(ctx, classes...)
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -49,41 +48,41 @@ type document interface{ head() header }
 
 // readNewest returns the zero document if no node has one. One readable node is enough, so that a broken
 // one can be removed.
-func readNewest[T document](ctx context.Context, c *Cluster, file string) (T, error) {
+func readNewest[T document](ctx context.Context, c *Change, file string) (T, error) {
 	type result struct {
 		document T
 		err      error
 	}
-	nodes := xslices.Filter(c.Machines, cluster.IsControlPlane)
-	results := xslices.ParallelMap(nodes, func(n provider.Node) result {
-		found, err := readCopy[T](ctx, c.Provider, n, file)
+	nodes := xslices.Filter(c.Machines, cluster.Node.IsControlPlane)
+	results := xslices.ParallelMap(nodes, func(n cluster.Node) result {
+		found, err := readCopy[T](ctx, n, file)
 		return result{found, err}
 	})
 
 	var newest T
 	var errs []error
 	for i, r := range results {
-		if r.err != nil && cluster.IsRunning(nodes[i]) {
+		if r.err != nil && nodes[i].IsRunning() {
 			errs = append(errs, fmt.Errorf("reading %s on node %s: %w", file, nodes[i].Name, r.err))
 		}
 		if r.document.head().Written.After(newest.head().Written) {
 			newest = r.document
 		}
 	}
-	if len(errs) > 0 && len(errs) == len(xslices.Filter(nodes, cluster.IsRunning)) {
+	if len(errs) > 0 && len(errs) == len(xslices.Filter(nodes, cluster.Node.IsRunning)) {
 		return newest, errs[0]
 	}
 	if version := newest.head().Version; version > formatVersion {
-		err := fmt.Errorf("%s in cluster %q has format version %d, which is not supported", file, c.Cluster, version)
+		err := fmt.Errorf("%s in cluster %q has format version %d, which is not supported", file, c.Name, version)
 		return newest, cluster.PreconditionError(err, "use the newer kluster that changed the cluster")
 	}
 	return newest, nil
 }
 
-func readCopy[T document](ctx context.Context, p provider.Provider, n provider.Node, file string) (T, error) {
+func readCopy[T document](ctx context.Context, n cluster.Node, file string) (T, error) {
 	var none T
 	for _, name := range []string{file, file + copySuffix} {
-		data, err := innode.ReadFile(ctx, p, n.ID, name)
+		data, err := n.ReadFile(ctx, name)
 		if errors.Is(err, provider.ErrNotFound) {
 			return none, nil
 		}
@@ -100,10 +99,10 @@ func readCopy[T document](ctx context.Context, p provider.Provider, n provider.N
 }
 
 // write also works after an interrupt, so that a rollback can record what it has done.
-func (c *Cluster) write(ctx context.Context, file string, content document) error {
+func (c *Change) write(ctx context.Context, file string, content document) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), storeTimeout)
 	defer cancel()
-	machines, err := cluster.Machines(ctx, c.Provider, c.Cluster) // the command may have removed a node
+	machines, err := cluster.Machines(ctx, c.Env, c.Name) // the command may have removed a node
 	if err != nil {
 		return err
 	}
@@ -111,9 +110,9 @@ func (c *Cluster) write(ctx context.Context, file string, content document) erro
 	data := encode.JSON(content)
 	first := nodespec.File{Path: file, Mode: 0o600, Data: data}
 	second := nodespec.File{Path: file + copySuffix, Mode: 0o600, Data: data}
-	nodes := xslices.Filter(xslices.Filter(machines, cluster.IsControlPlane), cluster.IsRunning)
-	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		if err := innode.PutFiles(ctx, c.Provider, n, first, second); err != nil {
+	nodes := xslices.Filter(xslices.Filter(machines, cluster.Node.IsControlPlane), cluster.Node.IsRunning)
+	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n cluster.Node) error {
+		if err := n.PutFiles(ctx, first, second); err != nil {
 			return fmt.Errorf("writing %s on node %s: %w", file, n.Name, err)
 		}
 		return nil

@@ -18,7 +18,7 @@ import (
 
 // Begin checks that etcd's quorum allows the command to act on the named nodes, runs the user's check and
 // measures the workloads. Call it before the first change.
-func (c *Cluster) Begin(ctx context.Context, nodes ...string) error {
+func (c *Change) Begin(ctx context.Context, nodes ...string) error {
 	if err := c.CheckQuorum(ctx, nodes...); err != nil {
 		return err
 	}
@@ -39,16 +39,16 @@ func (c *Cluster) Begin(ctx context.Context, nodes ...string) error {
 	if err := c.checkBefore(ctx, inherited); err != nil {
 		return err
 	}
-	c.Workloads = workload.Begin(ctx, c.Env, c.workloadOptions(ctx, inherited))
+	c.Workloads = workload.Begin(ctx, c.Cluster, c.workloadOptions(inherited))
 	c.began = time.Now()
 	return context.Cause(ctx)
 }
 
 // Skip takes the place of Begin if the command finds nothing to change.
-func (c *Cluster) Skip() { c.hasBegun = true }
+func (c *Change) Skip() { c.hasBegun = true }
 
 // inherit returns the baseline that an earlier command has left for this one.
-func (c *Cluster) inherit(ctx context.Context) (baseline, error) {
+func (c *Change) inherit(ctx context.Context) (baseline, error) {
 	if c.Kind.Trial {
 		err := c.readBaseline(ctx)
 		return c.stored.baseline, err
@@ -60,7 +60,7 @@ func (c *Cluster) inherit(ctx context.Context) (baseline, error) {
 	return c.record.Baseline, nil
 }
 
-func (c *Cluster) checkBefore(ctx context.Context, inherited baseline) error {
+func (c *Change) checkBefore(ctx context.Context, inherited baseline) error {
 	switch {
 	case c.Check == "":
 		return nil
@@ -68,11 +68,11 @@ func (c *Cluster) checkBefore(ctx context.Context, inherited baseline) error {
 		c.Reporter.Note("the check has already passed, before the change was interrupted")
 		return nil
 	}
-	return usercheck.Before(ctx, c.Env, c.Cluster, c.Check)
+	return usercheck.Before(ctx, c.Env, c.Name, c.Check)
 }
 
 // storeBaseline records the workloads for the next start, unless that would replace an unfinished change.
-func (c *Cluster) storeBaseline(ctx context.Context) error {
+func (c *Change) storeBaseline(ctx context.Context) error {
 	if err := c.readRecord(ctx); err != nil {
 		c.Reporter.Note("warning: cannot record the state of the workloads: %v", err)
 		return context.Cause(ctx)
@@ -81,7 +81,7 @@ func (c *Cluster) storeBaseline(ctx context.Context) error {
 		return c.checkFailed()
 	}
 
-	c.Workloads = workload.Begin(ctx, c.Env, c.workloadOptions(ctx, baseline{}))
+	c.Workloads = workload.Begin(ctx, c.Cluster, c.workloadOptions(baseline{}))
 	if len(c.Workloads.Baseline().Workloads) == 0 { // the API is down, perhaps from an earlier stop
 		return context.Cause(ctx)
 	}
@@ -90,29 +90,25 @@ func (c *Cluster) storeBaseline(ctx context.Context) error {
 
 // BeginAfter makes up for Begin, if that could not measure the workloads or was not called. It uses the
 // baseline of the last stop once all machines are back. since has the times at which nodes came back.
-func (c *Cluster) BeginAfter(ctx context.Context, since map[string]time.Time) {
+func (c *Change) BeginAfter(ctx context.Context, since map[string]time.Time) {
 	endsStop := c.record.Command == changespec.Stop.Name && c.isAllRunning()
 	c.ownsRecord = c.ownsRecord || endsStop
 
 	switch {
 	case c.Workloads != nil && len(c.Workloads.Before().Workloads()) > 0:
 	case endsStop:
-		c.Workloads = workload.BeginAfter(ctx, c.Env, c.workloadOptions(ctx, c.record.Baseline), since)
+		c.Workloads = workload.BeginAfter(ctx, c.Cluster, c.workloadOptions(c.record.Baseline), since)
 	default:
-		c.Workloads = workload.BeginAfter(ctx, c.Env, c.workloadOptions(ctx, baseline{}), since)
+		c.Workloads = workload.BeginAfter(ctx, c.Cluster, c.workloadOptions(baseline{}), since)
 	}
 }
 
-func (c *Cluster) workloadOptions(ctx context.Context, inherited baseline) workload.Options {
-	err := c.Connect(ctx)
-	return workload.Options{
-		Cluster: c.Cluster, Client: c.Client, ClientErr: err,
-		Trial: c.Kind.Trial, Watch: c.Watch, Inherited: inherited.Baseline,
-	}
+func (c *Change) workloadOptions(inherited baseline) workload.Options {
+	return workload.Options{Trial: c.Kind.Trial, Watch: c.Watch, Inherited: inherited.Baseline}
 }
 
 // end takes the command's result, and returns it with the verdict.
-func (c *Cluster) end(ctx context.Context, result error) (*workload.Verdict, error) {
+func (c *Change) end(ctx context.Context, result error) (*workload.Verdict, error) {
 	if c.Kind.Drains { // what crashes from now on does so on nodes that are ready
 		c.noteDisturbance(ctx)
 	} else {
@@ -140,7 +136,7 @@ func (c *Cluster) end(ctx context.Context, result error) (*workload.Verdict, err
 }
 
 // judge gives no verdict if the change has failed for another reason than a broken workload.
-func (c *Cluster) judge(ctx context.Context, result error) (*workload.Verdict, error) {
+func (c *Change) judge(ctx context.Context, result error) (*workload.Verdict, error) {
 	if result != nil && !errors.Is(result, drain.ErrReplicasDown) {
 		return nil, result
 	}
@@ -159,12 +155,12 @@ func (c *Cluster) judge(ctx context.Context, result error) (*workload.Verdict, e
 	}
 
 	var err error
-	verdict.Check, err = usercheck.After(ctx, c.Env, c.Cluster, c.Check, c.began, verdict.Broken)
+	verdict.Check, err = usercheck.After(ctx, c.Env, c.Name, c.Check, c.began, verdict.Broken)
 	return verdict, err
 }
 
-func (c *Cluster) noteDisturbance(ctx context.Context) {
+func (c *Change) noteDisturbance(ctx context.Context) {
 	if c.Disturbed {
-		nodehistory.NoteCommand(ctx, c.Provider, c.Cluster, c.Kind.Command, c.began)
+		nodehistory.NoteCommand(ctx, c.Provider, c.Name, c.Kind.Command, c.began)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/imagevolume"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
@@ -31,27 +30,27 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 	// Read the kubeconfig entries before listing the nodes. Otherwise, Delete could remove the entry
 	// of a new cluster with the same name that was created between the two steps.
 	paths := cluster.CandidateKubeconfigs(kubeconfigPath)
-	ids := apiaccess.EntryCreations(env, paths, name)
+	ids := cluster.EntryCreations(env, paths, name)
 	sel := provider.Selector{nodespec.LabelCluster: name}
 	left, err := env.Provider.Leftovers(ctx, sel)
 	if err != nil {
 		return false, err
 	}
-	nodes, err := env.Provider.Nodes(ctx, sel)
+	nodes, err := env.Select(ctx, sel)
 	if err != nil {
 		return len(left) > 0, err
 	}
 	if err := checkUnlocked(ctx, env, nodes); err != nil {
 		return len(left) > 0, err
 	}
-	created, err := cluster.ValuesOf(ctx, env.Provider, sel, nodespec.LabelCreation)
+	created, err := cluster.ValuesOf(ctx, env, sel, nodespec.LabelCreation)
 	if err != nil {
 		return len(left) > 0, err
 	}
 	ids = append(ids, created...)
 	// Remove the kubeconfig entry even if some resources cannot be removed. Only the nodes store
 	// the kubeconfig's path, and they may be gone when the user retries.
-	err = errors.Join(removeCreated(ctx, env, sel, created), apiaccess.RemoveEntry(ctx, env, apiaccess.WithRecordedKubeconfig(paths, nodes), name, ids))
+	err = errors.Join(removeCreated(ctx, env, sel, created), cluster.RemoveEntry(ctx, env, cluster.WithRecordedKubeconfig(paths, nodes), name, ids))
 	if facts, _ := cluster.FactsOf(nodes); len(facts.Unpacked) > 0 { // an interrupted restore may have left a container using the snapshot's volumes
 		err = errors.Join(err, nodeimages.SweepBuilds(ctx, env), imagevolume.Release(ctx, env.Provider, facts))
 	}
@@ -60,8 +59,8 @@ func Delete(ctx context.Context, env *cluster.Env, name, kubeconfigPath string) 
 
 // checkUnlocked fails if a live process is changing the cluster. To tell a live process from a
 // killed one, it waits to see whether the cluster's lock is renewed or expires.
-func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []provider.Node) error {
-	first, err := clusterlock.Underway(ctx, env.Provider, nodes)
+func checkUnlocked(ctx context.Context, env *cluster.Env, nodes []cluster.Node) error {
+	first, err := clusterlock.Underway(ctx, nodes)
 	if first == nil || first.Work.Yields {
 		return err
 	}
@@ -93,7 +92,7 @@ func removeCreated(ctx context.Context, env *cluster.Env, sel provider.Selector,
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	if begun, err := cluster.ValuesOf(ctx, env.Provider, sel, nodespec.LabelCreation); err != nil || len(begun) > 0 {
+	if begun, err := cluster.ValuesOf(ctx, env, sel, nodespec.LabelCreation); err != nil || len(begun) > 0 {
 		return err
 	}
 	return env.Provider.Remove(ctx, sel)
@@ -108,7 +107,7 @@ func withCreation(sel provider.Selector, id string) provider.Selector {
 // DeleteAll calls remove, which works like Delete, for every cluster. It returns the names of those it
 // removed, and continues after an error.
 func DeleteAll(ctx context.Context, env *cluster.Env, remove func(name string) (existed bool, err error)) ([]string, error) {
-	names, err := cluster.Names(ctx, env.Provider)
+	names, err := cluster.Names(ctx, env)
 	if err != nil {
 		return nil, err
 	}

@@ -187,7 +187,7 @@ func (p *pruner) fromBundle(img provider.Image) (bool, error) {
 func (p *pruner) usedImages(ctx context.Context) (map[string]bool, error) {
 	used := map[string]bool{}
 	for _, label := range []string{nodespec.LabelCluster, registryserver.Label, clusterlock.BuildLabel} {
-		nodes, err := p.env.Provider.Nodes(ctx, provider.Selector{label: ""})
+		nodes, err := p.env.Select(ctx, provider.Selector{label: ""})
 		if err != nil {
 			return nil, err
 		}
@@ -235,9 +235,9 @@ func (p *pruner) unpacked(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	machines, err := cluster.Machines(ctx, p.env.Provider, "")
+	machines, err := cluster.Machines(ctx, p.env, "")
 	for _, v := range all {
-		has := func(n provider.Node) bool { return strings.Contains(n.Labels[nodespec.LabelSpec], v.Name) }
+		has := func(n cluster.Node) bool { return strings.Contains(n.Labels[nodespec.LabelSpec], v.Name) }
 		if err == nil && !slices.ContainsFunc(machines, has) {
 			err = p.remove(PrunedItem{Kind: PrunedUnpacked, Name: v.Name}, func() error { return engine.RemoveUnused(ctx, v.Name) })
 		}

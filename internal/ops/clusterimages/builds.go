@@ -11,7 +11,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/load/runtimestore"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // build is the image that a name refers to, and a store that has it.
@@ -67,9 +66,9 @@ func (all builds) images() []Image {
 
 // Added returns the images that were loaded or pulled into any of the nodes. If the nodes disagree
 // about a name, it goes to the build that a new node would get.
-func Added(ctx context.Context, p provider.Provider, nodes []provider.Node, to status.Reporter) ([]Image, error) {
+func Added(ctx context.Context, nodes []cluster.Node, to status.Reporter) ([]Image, error) {
 	var found []builds
-	for _, l := range listAdded(ctx, p, nodes) {
+	for _, l := range listAdded(ctx, nodes) {
 		if l.err != nil {
 			return nil, l.err
 		}
@@ -93,13 +92,13 @@ type listing struct {
 	err    error
 }
 
-func listAdded(ctx context.Context, p provider.Provider, nodes []provider.Node) []listing {
-	return xslices.ParallelMap(nodes, func(n provider.Node) listing {
-		runtime, err := cluster.RuntimeOf(ctx, p, n)
+func listAdded(ctx context.Context, nodes []cluster.Node) []listing {
+	return xslices.ParallelMap(nodes, func(n cluster.Node) listing {
+		runtime, err := n.Runtime(ctx)
 		if err != nil {
 			return listing{err: err}
 		}
-		store := runtimestore.Store{Provider: p, Node: n, Runtime: runtime}
+		store := runtimestore.Store{Node: n, Runtime: runtime}
 		images, err := store.Added(ctx)
 		return listing{store, images, err}
 	})

@@ -16,9 +16,9 @@ import (
 
 // CatchUp gives running nodes the images that were loaded while they were down. machines are those of the whole
 // cluster. It warns of each node that still lacks images, because the node itself works.
-func CatchUp(ctx context.Context, env *cluster.Env, nodes, machines []provider.Node) {
-	records := xslices.ParallelMap(nodes, func(n provider.Node) load.Missed {
-		missed, err := load.ReadMissed(ctx, env.Provider, n)
+func CatchUp(ctx context.Context, env *cluster.Env, nodes, machines []cluster.Node) {
+	records := xslices.ParallelMap(nodes, func(n cluster.Node) load.Missed {
+		missed, err := load.ReadMissed(ctx, n)
 		if err != nil && ctx.Err() == nil {
 			env.Reporter.Note("warning: %s may lack images that were loaded while it was down: %v", n.Name, err)
 		}
@@ -29,22 +29,22 @@ func CatchUp(ctx context.Context, env *cluster.Env, nodes, machines []provider.N
 		if len(records[i].Names) == 0 {
 			continue
 		}
-		if err := catchUp(ctx, env, n, records[i], machines); err != nil && ctx.Err() == nil {
+		if err := catchUp(ctx, n, records[i], machines); err != nil && ctx.Err() == nil {
 			env.Reporter.Note("warning: %s lacks images that were loaded while it was down; load them again: %v", n.Name, err)
 		}
 	}
 }
 
-func catchUp(ctx context.Context, env *cluster.Env, n provider.Node, missed load.Missed, machines []provider.Node) (err error) {
-	step := env.Reporter.Step("Copying missed images to "+n.Name, 0)
+func catchUp(ctx context.Context, n cluster.Node, missed load.Missed, machines []cluster.Node) (err error) {
+	step := n.Env.Reporter.Step("Copying missed images to "+n.Name, 0)
 	defer func() { step.End(err) }()
-	runtime, err := cluster.RuntimeOf(ctx, env.Provider, n)
+	runtime, err := n.Runtime(ctx)
 	if err != nil {
 		return err
 	}
 
-	holders := holdersOf(currentBuilds(ctx, env.Provider, machines, n))
-	images := &Images{env: env, packer: newPacker(), shared: builds{}}
+	holders := holdersOf(currentBuilds(ctx, machines, n))
+	images := &Images{env: n.Env, packer: newPacker(), shared: builds{}}
 	var gone []string
 	for _, name := range missed.Names {
 		switch {
@@ -61,22 +61,22 @@ func catchUp(ctx context.Context, env *cluster.Env, n provider.Node, missed load
 	if len(gone) > 0 {
 		err = fmt.Errorf("no running node has %s", strings.Join(gone, ", "))
 	}
-	return errors.Join(err, missed.Forget(ctx, env.Provider, n))
+	return errors.Join(err, missed.Forget(ctx, n))
 }
 
 // currentBuilds returns the images of each running node but one. It leaves out the names of which a node has
 // itself missed a load, because its build may be outdated.
-func currentBuilds(ctx context.Context, p provider.Provider, machines []provider.Node, except provider.Node) []builds {
-	peers := xslices.Filter(machines, func(m provider.Node) bool {
-		return m.ID != except.ID && !cluster.IsLoadBalancer(m) && m.State == provider.StateRunning
+func currentBuilds(ctx context.Context, machines []cluster.Node, except cluster.Node) []builds {
+	peers := xslices.Filter(machines, func(m cluster.Node) bool {
+		return m.ID != except.ID && !m.IsLoadBalancer() && m.State == provider.StateRunning
 	})
 
 	var all []builds
-	for _, l := range listAdded(ctx, p, peers) {
+	for _, l := range listAdded(ctx, peers) {
 		if l.err != nil { // the others can serve
 			continue
 		}
-		missed, err := load.ReadMissed(ctx, p, l.store.Node)
+		missed, err := load.ReadMissed(ctx, l.store.Node)
 		if err != nil {
 			continue
 		}

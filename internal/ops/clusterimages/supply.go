@@ -10,23 +10,21 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/ops/load"
 	"github.com/kluster-project/kluster/internal/ops/load/runtimestore"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Supply gives the running runtime of a node the shared images, and those that the node had in its
 // last runtime. It warns of the images that cannot be copied, and returns their names. It may be
 // called for several nodes at once.
-func (c *Images) Supply(ctx context.Context, n provider.Node, runtime cri.Runtime, step status.Step) ([]string, error) {
+func (c *Images) Supply(ctx context.Context, n cluster.Node, runtime cri.Runtime, step status.Step) ([]string, error) {
 	wanted := c.wantedBy(n, runtime)
 	if len(wanted) == 0 {
 		return nil, nil
 	}
-	target := runtimestore.Store{Provider: c.env.Provider, Node: n, Runtime: runtime}
+	target := runtimestore.Store{Node: n, Runtime: runtime}
 	held, err := target.List(ctx)
 	if err != nil {
 		return nil, err
@@ -48,7 +46,7 @@ func (c *Images) Supply(ctx context.Context, n provider.Node, runtime cri.Runtim
 	}
 
 	if len(copies.images) > 0 {
-		if err := load.SendCopies(ctx, c.env, []provider.Node{n}, runtime, copies, step); err != nil {
+		if err := load.SendCopies(ctx, c.env, []cluster.Node{n}, runtime, copies, step); err != nil {
 			return nil, err
 		}
 		if err := copyPullRecords(ctx, originals, copies.images, target); err != nil {
@@ -82,9 +80,9 @@ func copyPullRecords(ctx context.Context, originals []Image, copies []*imagestre
 }
 
 // SupplyAll calls Supply for nodes that keep their runtimes.
-func (c *Images) SupplyAll(ctx context.Context, nodes []provider.Node, step status.Step) error {
-	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		runtime, err := cluster.RuntimeOf(ctx, c.env.Provider, n)
+func (c *Images) SupplyAll(ctx context.Context, nodes []cluster.Node, step status.Step) error {
+	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n cluster.Node) error {
+		runtime, err := n.Runtime(ctx)
 		if err != nil {
 			return err
 		}
@@ -94,7 +92,7 @@ func (c *Images) SupplyAll(ctx context.Context, nodes []provider.Node, step stat
 }
 
 // wantedBy returns the images that a node's runtime may lack. The node's own build of a name wins.
-func (c *Images) wantedBy(n provider.Node, runtime cri.Runtime) builds {
+func (c *Images) wantedBy(n cluster.Node, runtime cri.Runtime) builds {
 	wanted := maps.Clone(c.shared)
 	for name, b := range c.own[n.Name] {
 		if b.store.Runtime.Name == runtime.Name {
@@ -138,7 +136,7 @@ func removeOutdated(ctx context.Context, from runtimestore.Store, held imagestre
 		if !isOutdated {
 			continue
 		}
-		if err := innode.Run(ctx, from.Provider, from.Node, "crictl", "rmi", tag); err != nil {
+		if err := from.Node.Run(ctx, "crictl", "rmi", tag); err != nil {
 			return fmt.Errorf("removing an old build of %s: %w", tag, err)
 		}
 	}

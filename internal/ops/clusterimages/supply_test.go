@@ -74,7 +74,7 @@ func TestImagesThatCannotBeCopiedAreNamed(t *testing.T) {
 		}
 		return 0
 	}
-	machines, err := cluster.Existing(t.Context(), c, "c")
+	machines, err := cluster.Machines(t.Context(), c.Env, "c")
 	if err != nil {
 		t.Fatal(err)
 	}

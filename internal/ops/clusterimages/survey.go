@@ -71,7 +71,7 @@ type Images struct {
 
 // Survey lists the loaded and pulled images of the running nodes. The cluster shares those that all
 // of them have, and those of its add-ons.
-func Survey(ctx context.Context, env *cluster.Env, client kubernetes.Interface, machines []provider.Node) (*Images, error) {
+func Survey(ctx context.Context, env *cluster.Env, client kubernetes.Interface, machines []cluster.Node) (*Images, error) {
 	required, err := addon.Images(ctx, client)
 	if err != nil {
 		return nil, err
@@ -81,11 +81,11 @@ func Survey(ctx context.Context, env *cluster.Env, client kubernetes.Interface, 
 		return nil, err
 	}
 	images := &Images{env: env, packer: newPacker(), pinned: pinned, own: map[string]builds{}}
-	nodes := xslices.Filter(machines, func(n provider.Node) bool {
-		return !cluster.IsLoadBalancer(n) && n.State == provider.StateRunning
+	nodes := xslices.Filter(machines, func(n cluster.Node) bool {
+		return !n.IsLoadBalancer() && n.State == provider.StateRunning
 	})
 	var listed []builds
-	for _, l := range listAdded(ctx, env.Provider, nodes) {
+	for _, l := range listAdded(ctx, nodes) {
 		if l.err == nil {
 			added := buildsOf(images.current(l.images), l.store)
 			images.own[l.store.Node.Name] = added
@@ -113,13 +113,13 @@ func sharedBy(nodes []builds, required []string) builds {
 func (c *Images) AnyShared() bool { return len(c.shared) > 0 }
 
 // Keep prepares to give a node's next runtime the images of its current one, which must still run.
-func (c *Images) Keep(ctx context.Context, n provider.Node, current, next cri.Runtime) error {
-	source := runtimestore.Store{Provider: c.env.Provider, Node: n, Runtime: current}
+func (c *Images) Keep(ctx context.Context, n cluster.Node, current, next cri.Runtime) error {
+	source := runtimestore.Store{Node: n, Runtime: current}
 	held, err := source.List(ctx)
 	if err != nil {
 		return err
 	}
-	stock, err := runtimestore.Store{Provider: c.env.Provider, Node: n, Runtime: next}.Stock(ctx)
+	stock, err := runtimestore.Store{Node: n, Runtime: next}.Stock(ctx)
 	if err != nil {
 		return err
 	}

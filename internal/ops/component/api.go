@@ -35,10 +35,10 @@ func checkClass(ctx context.Context, client kubernetes.Interface, name string) e
 
 // syncAPI updates the kube-proxy DaemonSet and the RuntimeClasses to match the user-supplied
 // binaries that are installed in the nodes.
-func syncAPI(ctx context.Context, c *change.Cluster) error {
+func syncAPI(ctx context.Context, c *change.Change) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.InspectTimeout)
 	defer cancel()
-	all, err := ListIn(ctx, c.Env, c.Machines)
+	all, err := ListIn(ctx, c.Machines)
 	if err != nil {
 		return err
 	}

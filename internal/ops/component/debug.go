@@ -82,13 +82,13 @@ func Debug(ctx context.Context, env *cluster.Env, opt DebugOptions) error {
 	defer listener.Close()
 	d := &debugger{component: c, opt: opt}
 	how := change.Options{Kind: changespec.Debug, Cluster: opt.Cluster}
-	_, err = change.Run(ctx, env, how, func(ctx context.Context, locked *change.Cluster) error {
+	_, err = change.Run(ctx, env, how, func(ctx context.Context, locked *change.Change) error {
 		return d.run(ctx, locked, listener)
 	})
 	return err
 }
 
-func (d *debugger) run(ctx context.Context, c *change.Cluster, listener net.Listener) error {
+func (d *debugger) run(ctx context.Context, c *change.Change, listener net.Listener) error {
 	if err := d.choose(ctx, c.Env, c.Machines); err != nil {
 		return err
 	}
@@ -103,8 +103,8 @@ func (d *debugger) run(ctx context.Context, c *change.Cluster, listener net.List
 }
 
 // choose selects the node to debug.
-func (d *debugger) choose(ctx context.Context, env *cluster.Env, machines []provider.Node) error {
-	machines = xslices.Filter(machines, func(m provider.Node) bool { return m.State == provider.StateRunning || m.Name == d.opt.Node })
+func (d *debugger) choose(ctx context.Context, env *cluster.Env, machines []cluster.Node) error {
+	machines = xslices.Filter(machines, func(m cluster.Node) bool { return m.State == provider.StateRunning || m.Name == d.opt.Node })
 	nodes, err := openNodes(ctx, env, machines, nil)
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func (d *debugger) stageDelve(ctx context.Context) error {
 		return err
 	}
 	defer delve.Close()
-	return imageparts.Stage(ctx, d.env, "Delve", d.Node, imageparts.File{Name: source.Name, Content: delve[0].content})
+	return imageparts.Stage(ctx, "Delve", d.Node, imageparts.File{Name: source.Name, Content: delve[0].content})
 }
 
 // protect keeps the component from being killed while it is paused at a breakpoint. It restarts a

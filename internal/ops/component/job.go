@@ -116,7 +116,7 @@ func (j *job) stage(ctx context.Context) error {
 		return nil
 	}
 	title := strings.Join(xslices.Map(files, func(f imageparts.File) string { return f.Name }), ", ")
-	if err := imageparts.Stage(ctx, j.env, title, j.Node, files...); err != nil {
+	if err := imageparts.Stage(ctx, title, j.Node, files...); err != nil {
 		return err
 	}
 	for _, it := range j.items {
@@ -223,7 +223,7 @@ func (j *job) updateCheckpoints(ctx context.Context) error {
 	if len(paths) == 0 {
 		return nil
 	}
-	return agentclient.Do(ctx, j.env, j.Node, agentapi.StepKeepConfig.With(paths))
+	return agentclient.Do(ctx, j.Node, agentapi.StepKeepConfig.With(paths))
 }
 
 // rollBack restores the previous binaries and waits until they are healthy.

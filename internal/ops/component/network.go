@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/ownership"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -79,7 +78,7 @@ func (j *job) tryProxy(ctx context.Context) error {
 
 	connect := fmt.Sprintf("</dev/tcp/%s/%d", service.Spec.ClusterIP, nodespec.APIServerPort)
 	err = apicall.Until(ctx, func(ctx context.Context) bool {
-		return innode.Run(ctx, j.env.Provider, j.Node, "timeout", "0.5", "bash", "-c", connect) == nil
+		return j.Run(ctx, "timeout", "0.5", "bash", "-c", connect) == nil
 	}, nil)
 	if err != nil {
 		return fmt.Errorf("it does not forward to a new Service: %w", err)

@@ -13,7 +13,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -41,13 +40,13 @@ type node struct {
 
 // openNodes returns the named nodes (default: all), control planes first. The caller must hold the
 // cluster's lock, because openNodes rolls back any edits left by a killed kluster process.
-func openNodes(ctx context.Context, env *cluster.Env, machines []provider.Node, names []string) ([]*node, error) {
+func openNodes(ctx context.Context, env *cluster.Env, machines []cluster.Node, names []string) ([]*node, error) {
 	var nodes []*node
 	for _, m := range machines {
 		switch named := slices.Contains(names, m.Name); {
-		case named && cluster.IsLoadBalancer(m):
+		case named && m.IsLoadBalancer():
 			return nil, &cluster.InputError{Err: fmt.Errorf("%s is the load balancer, not a node", m.Name)}
-		case cluster.IsLoadBalancer(m), len(names) > 0 && !named:
+		case m.IsLoadBalancer(), len(names) > 0 && !named:
 			continue
 		case m.State != provider.StateRunning:
 			return nil, cluster.PreconditionError(fmt.Errorf("node %s is %s", m.Name, m.State),
@@ -66,7 +65,7 @@ func (n *node) open(ctx context.Context) (err error) {
 	if _, err = n.call(ctx, "settle"); err != nil {
 		return err
 	}
-	if n.NodeConf, err = cluster.NodeConf(ctx, n.env.Provider, n.Node); err != nil {
+	if n.NodeConf, err = n.Config(ctx); err != nil {
 		return err
 	}
 	if n.runtime, err = cri.Get(n.NodeConf.Runtime); err != nil {
@@ -75,7 +74,7 @@ func (n *node) open(ctx context.Context) (err error) {
 	if n.runtime.InKubelet() {
 		return cluster.PreconditionError(fmt.Errorf("cannot replace components on a node whose container runtime is %s", n.runtime.Name), "use another container runtime")
 	}
-	n.replaced, err = cluster.Replacements(ctx, n.env.Provider, n.Node)
+	n.replaced, err = n.Replacements(ctx)
 	return err
 }
 
@@ -110,9 +109,9 @@ func (n *node) call(ctx context.Context, words ...string) (string, error) {
 
 func (n *node) exec(ctx context.Context, cmd provider.Command, words ...string) error {
 	var stderr strings.Builder
-	cmd.Args, cmd.Stderr = []string{"bash", "-c", innode.SetUmask + `eval "$SCRIPT"`}, &stderr
+	cmd.Args, cmd.Stderr = []string{"bash", "-c", cluster.SetUmask + `eval "$SCRIPT"`}, &stderr
 	cmd.Env = append(slices.Clone(variables), "SCRIPT=unset SCRIPT\n"+nodeScript+healthScript+shellescape.QuoteCommand(words))
-	err := n.env.Provider.Exec(ctx, n.ID, cmd)
+	err := n.Exec(ctx, cmd)
 	if failed, ok := errors.AsType[*provider.ExecError](err); ok {
 		return &scriptError{failed.Code, strings.TrimSpace(stderr.String())}
 	}

@@ -15,7 +15,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -45,7 +44,7 @@ func (c component) manifest() string { return path.Join("/etc/kubernetes/manifes
 // patchManifest returns file edits that patch a static pod and append flags to its command. The new
 // manifest is hidden from the kubelet until restart_pod in health.sh moves it into place.
 func (n *node) patchManifest(ctx context.Context, c component, patch string, flags ...string) ([]edit, error) {
-	old, err := innode.ReadFile(ctx, n.env.Provider, n.ID, c.manifest())
+	old, err := n.ReadFile(ctx, c.manifest())
 	var text []byte
 	if err == nil {
 		text, err = patched(old, c.name, patch, flags)

@@ -17,7 +17,6 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/logs"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // DefaultTimeout is the default for Options.Timeout.
@@ -48,18 +47,18 @@ func (r Replaced) InAPI() bool { return r.Name == kubeProxy || r.Handler != "" }
 
 // List returns the user-supplied binaries installed in a cluster's nodes, including stopped nodes.
 func List(ctx context.Context, env *cluster.Env, name string) ([]Replaced, error) {
-	machines, err := cluster.Existing(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
-	return ListIn(ctx, env, machines)
+	return ListIn(ctx, c.Machines)
 }
 
 // ListIn is like List, but inspects only the given nodes.
-func ListIn(ctx context.Context, env *cluster.Env, machines []provider.Node) ([]Replaced, error) {
+func ListIn(ctx context.Context, machines []cluster.Node) ([]Replaced, error) {
 	all := []Replaced{}
-	for _, n := range slices.DeleteFunc(slices.Clone(machines), cluster.IsLoadBalancer) {
-		replaced, err := cluster.Replacements(ctx, env.Provider, n)
+	for _, n := range slices.DeleteFunc(slices.Clone(machines), cluster.Node.IsLoadBalancer) {
+		replaced, err := n.Replacements(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -163,7 +162,7 @@ func Reset(ctx context.Context, env *cluster.Env, opt Options, names []string) (
 func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) error) (done []Replaced, err error) {
 	opt.Timeout = cmp.Or(opt.Timeout, DefaultTimeout)
 	how := change.Options{Kind: changespec.Component, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout}
-	_, err = change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) error {
+	_, err = change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) error {
 		jobs, err := planJobs(ctx, c, opt, plan)
 		if err != nil {
 			return fmt.Errorf("%w; nothing was changed", err)
@@ -177,7 +176,7 @@ func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) e
 	return done, err
 }
 
-func runJobs(ctx context.Context, c *change.Cluster, jobs []*job) (done []Replaced, err error) {
+func runJobs(ctx context.Context, c *change.Change, jobs []*job) (done []Replaced, err error) {
 	c.Disturbed = len(jobs) > 0
 	// Sync even if no node needs changes: a restored snapshot or a killed kluster process may have
 	// left stale RuntimeClasses or a patched kube-proxy DaemonSet.
@@ -194,7 +193,7 @@ func runJobs(ctx context.Context, c *change.Cluster, jobs []*job) (done []Replac
 }
 
 // planJobs prepares a job for each node that needs changes. It does not run the jobs.
-func planJobs(ctx context.Context, c *change.Cluster, opt Options, plan func([]*job) error) ([]*job, error) {
+func planJobs(ctx context.Context, c *change.Change, opt Options, plan func([]*job) error) ([]*job, error) {
 	nodes, err := openNodes(ctx, c.Env, c.Machines, opt.Nodes)
 	if err != nil {
 		return nil, err

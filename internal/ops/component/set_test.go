@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -36,7 +37,7 @@ func jobOn(t *testing.T, role nodespec.Role, runtime string) *job {
 	if err != nil {
 		t.Fatal(err)
 	}
-	machine := provider.Node{Name: runtime, Labels: map[string]string{nodespec.LabelRole: string(role)}}
+	machine := cluster.Node{Node: provider.Node{Name: runtime, Labels: map[string]string{nodespec.LabelRole: string(role)}}}
 	return &job{node: &node{Member: apiservers.Member{Node: machine}, runtime: r}}
 }
 

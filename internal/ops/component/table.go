@@ -117,7 +117,7 @@ func (c component) bin() string { return path.Join(nodespec.ReplacedBin, c.name)
 func (c component) unusedOn(n *node) string {
 	oci, _ := cri.GetOCI(n.NodeConf.OCIRuntime) // the name is valid, because the node booted with it
 	switch {
-	case c.static && !cluster.IsControlPlane(n.Node):
+	case c.static && !n.IsControlPlane():
 		return "it is not a control plane node"
 	case c.unit != "" && c.unit != kubeletUnit && !slices.Contains(n.runtime.Units, c.unit),
 		c.handler != "" && !n.runtime.Selects(cri.AddedOCI(c.name, c.handler)):

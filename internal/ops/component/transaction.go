@@ -12,7 +12,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -41,7 +40,7 @@ type transaction struct {
 // checkMounts returns an error if an edit would change a file that the user mounted.
 func (n *node) checkMounts(edits []edit) error {
 	for _, e := range edits {
-		if at, ok := xslices.Find(n.NodeConf.Mounts, func(at string) bool { return innode.Within(e.path, at) }); ok {
+		if at, ok := xslices.Find(n.NodeConf.Mounts, func(at string) bool { return cluster.Within(e.path, at) }); ok {
 			return cluster.PreconditionError(fmt.Errorf("cannot change %s, because %s is mounted from the host", e.path, at), "create a cluster without that mount")
 		}
 	}

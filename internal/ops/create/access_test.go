@@ -17,10 +17,10 @@ import (
 )
 
 func TestServerFromWhereTheCommandRuns(t *testing.T) {
-	nodes := []provider.Node{{
+	nodes := []cluster.Node{{Node: provider.Node{
 		Name: "c-lb", Labels: map[string]string{nodespec.LabelCluster: "c", nodespec.LabelRole: string(nodespec.RoleLoadBalancer)},
 		Ports: []provider.Port{{NodePort: nodespec.APIPort, HostAddr: netip.IPv4Unspecified(), HostPort: 4000}},
-	}}
+	}}}
 	for want, from := range map[string]provider.Access{
 		"https://127.0.0.1:4000": {},
 		"https://docker:4000":    {Host: "docker"},

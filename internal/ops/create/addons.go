@@ -3,8 +3,6 @@ package create
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -22,9 +20,9 @@ import (
 // installLate applies the built-in add-ons that are not required for node readiness. It first waits
 // for the DNS pods to run, so that the add-ons do not slow them down, and so that the storage
 // provisioner can reach the API server at startup.
-func installLate(ctx context.Context, b *provision.API, plan *blueprint, values addonspec.Values, dnsRuns <-chan struct{}) error {
+func installLate(ctx context.Context, api *cluster.Cluster, plan *blueprint, values addonspec.Values, dnsRuns <-chan struct{}) error {
 	if plan.from != nil { // the snapshot already contains the add-ons, including the user's changes to them
-		return announceRegistry(ctx, b)
+		return announceRegistry(ctx, api, plan.batch.Cfg)
 	}
 	if expectsDNS(plan.batch) {
 		select {
@@ -33,13 +31,13 @@ func installLate(ctx context.Context, b *provision.API, plan *blueprint, values 
 			return context.Cause(ctx)
 		}
 	}
-	if err := installBuiltIn(ctx, b, values, addonspec.Late); err != nil {
+	if err := installBuiltIn(ctx, api, values, addonspec.Late); err != nil {
 		return err
 	}
-	return announceRegistry(ctx, b)
+	return announceRegistry(ctx, api, plan.batch.Cfg)
 }
 
-func installBuiltIn(ctx context.Context, b *provision.API, values addonspec.Values, part addonspec.Part) error {
+func installBuiltIn(ctx context.Context, api *cluster.Cluster, values addonspec.Values, part addonspec.Part) error {
 	table, err := addonspec.Load()
 	if err != nil {
 		return err
@@ -48,12 +46,7 @@ func installBuiltIn(ctx context.Context, b *provision.API, values addonspec.Valu
 	if err != nil {
 		return err
 	}
-	for _, o := range objects {
-		if err := b.Apply(ctx, o); err != nil {
-			return err
-		}
-	}
-	return nil
+	return api.Apply(ctx, objects...)
 }
 
 // addonValues returns the template values for add-on manifests.
@@ -120,7 +113,7 @@ func (c *creation) fetchArtifacts(ctx context.Context, job *addon.Job, name, tit
 
 // installChosen installs the add-ons that the user requested. It restarts the Options.Wait timeout,
 // which may have expired while the add-ons' images were being built.
-func (c *creation) installChosen(ctx context.Context, plan *blueprint, b *provision.API, addons *steps.Task[*addon.Job]) error {
+func (c *creation) installChosen(ctx context.Context, plan *blueprint, api *cluster.Cluster, addons *steps.Task[*addon.Job]) error {
 	job, err := addons.Wait()
 	if err != nil || job == nil {
 		return err
@@ -130,20 +123,20 @@ func (c *creation) installChosen(ctx context.Context, plan *blueprint, b *provis
 		ctx, cancel := context.WithTimeoutCause(ctx, c.opt.Wait, cluster.ReadyTimeoutError(c.opt.Wait))
 		defer cancel()
 		values := addonValues(plan.batch.Placed, plan.preloaded)
-		if err := install(ctx, b, job, values, step); err != nil {
+		if err := install(ctx, api, job, values, step); err != nil {
 			return err
 		}
-		if b.Cfg.SimulatedNodes == 0 {
+		if c.batch.Cfg.SimulatedNodes == 0 {
 			return nil
 		}
-		return addon.Simulate(ctx, b.Client, values, b.Cfg.SimulatedNodes, step)
+		return addon.Simulate(ctx, api.Client, values, c.batch.Cfg.SimulatedNodes, step)
 	})
 }
 
 // install loads a job's images into the nodes and installs its add-ons.
-func install(ctx context.Context, b *provision.API, j *addon.Job, values addonspec.Values, step status.Step) error {
-	j.Client = b.Dynamic
-	j.Nodes = slices.DeleteFunc(slices.Collect(maps.Values(b.Nodes)), cluster.IsLoadBalancer)
+func install(ctx context.Context, api *cluster.Cluster, j *addon.Job, values addonspec.Values, step status.Step) error {
+	j.Client = api.Dynamic
+	j.Nodes = api.Nodes()
 	if err := j.Load(ctx, step); err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -34,19 +33,19 @@ func TestCreateWithNginx(t *testing.T) {
 			t.Fatal(err)
 		}
 		l.CheckComplete(t, "a")
-		nodes, err := l.Nodes(t.Context(), provider.Selector{nodespec.LabelRole: string(nodespec.RoleLoadBalancer)})
+		nodes, err := l.Env(t, l).Select(t.Context(), provider.Selector{nodespec.LabelRole: string(nodespec.RoleLoadBalancer)})
 		if err != nil || len(nodes) != 1 {
 			t.Fatal(nodes, err)
 		}
 		kind := apiservers.BalancerKind(nodes[0])
-		config, err := innode.ReadFile(t.Context(), env.Provider, nodes[0].ID, kind.File)
+		config, err := nodes[0].ReadFile(t.Context(), kind.File)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got, err := kind.Backends(config); err != nil || len(got) != 1 || got[0].Name != "a-control-plane-1" {
 			t.Errorf("%v, %v", got, err)
 		}
-		if node, err := cluster.NodeConf(t.Context(), env.Provider, nodes[0]); err != nil || node.APIBalancer != "nginx" {
+		if node, err := nodes[0].Config(t.Context()); err != nil || node.APIBalancer != "nginx" {
 			t.Errorf("it is told to run %q, %v", node.APIBalancer, err)
 		}
 	})
@@ -61,7 +60,7 @@ func TestCreateWithKeepalived(t *testing.T) {
 		if _, err := Run(t.Context(), env, opt); err != nil {
 			t.Fatal(err)
 		}
-		machines, err := cluster.Machines(t.Context(), env.Provider, "a")
+		machines, err := cluster.Machines(t.Context(), env, "a")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,13 +69,13 @@ func TestCreateWithKeepalived(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, n := range machines {
-			node, err := cluster.NodeConf(t.Context(), env.Provider, n)
+			node, err := n.Config(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
-			if cluster.IsLoadBalancer(n) {
+			if n.IsLoadBalancer() {
 				kind := apiservers.BalancerKind(n)
-				config, err := innode.ReadFile(t.Context(), env.Provider, n.ID, kind.File)
+				config, err := n.ReadFile(t.Context(), kind.File)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -84,10 +83,10 @@ func TestCreateWithKeepalived(t *testing.T) {
 					t.Errorf("it forwards to %v, %v, and the API is at %s", got, err, server)
 				}
 			}
-			if !cluster.IsControlPlane(n) {
+			if !n.IsControlPlane() {
 				continue
 			}
-			kubeadm, err := innode.ReadFile(t.Context(), env.Provider, n.ID, nodespec.KubeadmFile)
+			kubeadm, err := n.ReadFile(t.Context(), nodespec.KubeadmFile)
 			if err != nil {
 				t.Fatal(err)
 			}

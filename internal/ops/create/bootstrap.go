@@ -13,18 +13,19 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/trace"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // waitControlPlanes waits until kubeadm has bootstrapped every control plane node. The nodes do not
 // use "kubeadm join". Each starts with the full etcd member list, so they can start in any order.
 func waitControlPlanes(ctx context.Context, b *provision.Batch) error {
-	return eachNode(ctx, b, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
-		return innode.Run(ctx, b.Provider, n, "kluster-node", "await", "bootstrap")
+	return eachNode(ctx, b, nodespec.RoleControlPlane, func(ctx context.Context, n cluster.Node) error {
+		return n.Run(ctx, "kluster-node", "await", "bootstrap")
 	})
 }
 
@@ -55,7 +56,7 @@ func waitAPI(ctx context.Context, b *provision.Rendered, server string) error {
 	}
 	defer client.CloseIdleConnections()
 	last := errors.New("not checked yet")
-	err := b.Poll(ctx, func(ctx context.Context) (bool, error) {
+	err := wait.Poll(ctx, wait.EveryExpensive(apicall.PollEvery), func(ctx context.Context) (bool, error) {
 		last = b.Readyz(ctx, client, server)
 		return last == nil, nil
 	})
@@ -66,5 +67,5 @@ func waitAPI(ctx context.Context, b *provision.Rendered, server string) error {
 }
 
 func waitBooted(ctx context.Context, b *provision.Batch, role nodespec.Role) error {
-	return eachNode(ctx, b, role, func(ctx context.Context, n provider.Node) error { return innode.WaitBooted(ctx, b.Provider, n) })
+	return eachNode(ctx, b, role, func(ctx context.Context, n cluster.Node) error { return n.WaitBooted(ctx) })
 }

@@ -83,8 +83,8 @@ func TestChosenPortsAreChosenAgain(t *testing.T) {
 			if left := clustertest.Leftovers(t, p, "c"); strings.Count(strings.Join(left, " "), "volume volume") != 3*(len(nodespec.Volumes)+len(cri.Volumes(cri.Default))) {
 				t.Errorf("volumes of replaced nodes are left: %v", left)
 			}
-			info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p).Provider, "c")
-			if want, _ := cluster.ServerOf([]provider.Node{nodes["c-lb"]}, provider.Access{}); err != nil || info.Server == "" || info.Server != want {
+			info, err := clusterstate.Inspect(t.Context(), clustertest.Env(t, p), "c")
+			if want, _ := cluster.ServerOf([]cluster.Node{{Node: nodes["c-lb"]}}, provider.Access{}); err != nil || info.Server == "" || info.Server != want {
 				t.Errorf("server %q, %v; want %q", info.Server, err, want)
 			}
 		})
@@ -138,7 +138,7 @@ func TestRequestedPortIsCheckedFirst(t *testing.T) {
 			t.Errorf("%s: err = %v", at, err)
 		}
 	}
-	if err := hostcheck.PortError("127.0.0.1:443", &net.OpError{Op: "listen", Err: os.NewSyscallError("bind", syscall.EACCES)}); err != nil {
+	if err := cluster.PortError("127.0.0.1:443", &net.OpError{Op: "listen", Err: os.NewSyscallError("bind", syscall.EACCES)}); err != nil {
 		t.Errorf("a port that only root may use: %v", err)
 	}
 }

@@ -76,7 +76,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 
 	// The lease on the load balancer tells other processes that this create is alive.
 	balancer := provider.Selector{nodespec.LabelCluster: cfg.Name, nodespec.LabelCreation: b.ID, nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}
-	release := clusterlock.Hold(ctx, env.Provider, balancer, nil)
+	release := clusterlock.Hold(ctx, env, balancer, nil)
 	defer release()
 
 	c := &creation{batch: b, opt: opt}
@@ -159,13 +159,13 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 	if err := c.publish(ctx, site, api); err != nil {
 		return nil, err
 	}
-	if err := c.awaitWorkloads(limited, plan, api.API); err != nil {
+	if err := c.awaitWorkloads(limited, plan, api.Cluster); err != nil {
 		return nil, err
 	}
 	if err := c.restorePorts(ctx); err != nil {
 		return nil, err
 	}
-	if err := c.installChosen(ctx, plan, api.API, addons); err != nil {
+	if err := c.installChosen(ctx, plan, api.Cluster, addons); err != nil {
 		return nil, err
 	}
 	if err := c.prepareCluster(ctx, site, api); err != nil {

@@ -37,7 +37,7 @@ func (s *slowlyGone) Nodes(ctx context.Context, sel provider.Selector) ([]provid
 		nodes[i].Removing = s.seen && nodes[i].Name == "c-control-plane-1"
 	}
 	return slices.DeleteFunc(nodes, func(n provider.Node) bool {
-		return cluster.IsLoadBalancer(n) && time.Since(*began) >= s.later || !s.seen && n.Name == "c-control-plane-1"
+		return cluster.Node{Node: n}.IsLoadBalancer() && time.Since(*began) >= s.later || !s.seen && n.Name == "c-control-plane-1"
 	}), err
 }
 
@@ -108,7 +108,7 @@ func TestCreateThatLosesAMachine(t *testing.T) {
 				began := time.Now()
 				engine := &slowlyGone{Provider: l, seen: test.seen, later: test.later}
 				c := creating(l.Env(t, engine), wanted(t, "c", 1).Config)
-				nodes, err := l.Nodes(t.Context(), provider.Selector{nodespec.LabelCluster: "c"})
+				nodes, err := l.Env(t, l).Select(t.Context(), provider.Selector{nodespec.LabelCluster: "c"})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -125,4 +125,18 @@ func TestCreateThatLosesAMachine(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAWaitEndsWithTheCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		c := creating(clustertest.Env(t, clustertest.Engine(t)), wanted(t, "c", 1).Config)
+
+		err := watchDeletion(ctx, c.batch)
+
+		if want := "nodes were removed"; err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	})
 }

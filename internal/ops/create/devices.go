@@ -52,7 +52,7 @@ func checkDevices(host provider.Host, n clusterconfig.Node) error {
 }
 
 // checkDevicePlugin returns an error if a node has devices but its image lacks the device plugin.
-func checkDevicePlugin(ctx context.Context, b *provision.Rendered, node provider.Node) error {
+func checkDevicePlugin(ctx context.Context, b *provision.Rendered, node cluster.Node) error {
 	if _, has := b.Devices[node.Name]; !has {
 		return nil
 	}

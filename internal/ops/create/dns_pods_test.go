@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/fake"
 
-	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster"
 )
 
 // dnsPod returns a cluster DNS pod with the given container status.
@@ -38,7 +38,7 @@ func TestDNSRunsWhenAllItsPodsDo(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dnsRuns := make(chan struct{})
-				probe := dnsProbe{api: &provision.API{Client: fake.NewSimpleClientset(tc.pods...)}, dnsRuns: func() { close(dnsRuns) }}
+				probe := dnsProbe{api: &cluster.Cluster{Client: fake.NewSimpleClientset(tc.pods...)}, dnsRuns: func() { close(dnsRuns) }}
 				ctx, cancel := context.WithCancel(t.Context())
 				done := make(chan struct{})
 				go func() { probe.awaitDNSPods(ctx); close(done) }()

@@ -43,7 +43,7 @@ func dryRun(ctx context.Context, b *provision.Batch, opt Options) (dryRunResult,
 	}
 	result := dryRunResult{site: site}
 
-	dead, err := clusterstate.DeadCreations(ctx, b.Provider, b.Cfg.Name)
+	dead, err := clusterstate.DeadCreations(ctx, b.Env, b.Cfg.Name)
 	if err != nil {
 		return result, err
 	}

@@ -19,7 +19,7 @@ func TestEphemeralIsMarkedFromTheStart(t *testing.T) {
 			if _, err := Run(t.Context(), env, opt); err == nil {
 				t.Fatal("created")
 			}
-			if info, err := clusterstate.Inspect(t.Context(), env.Provider, "c"); err != nil || info.Ephemeral != ephemeral {
+			if info, err := clusterstate.Inspect(t.Context(), env, "c"); err != nil || info.Ephemeral != ephemeral {
 				t.Errorf("ephemeral %v: got %+v, %v", ephemeral, info, err)
 			}
 		}

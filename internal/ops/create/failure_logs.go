@@ -29,14 +29,14 @@ const logDirsKept = 10
 func withLogs(ctx context.Context, b *provision.Batch, api *inventory.API, err error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, logTimeout, fmt.Errorf("timed out after %s", logTimeout))
 	defer cancel()
-	nodes, lerr := b.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
+	nodes, lerr := b.Env.Select(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
 	if lerr != nil || len(nodes) == 0 {
 		return err
 	}
 	all := filepath.Join(b.CacheDir, "logs")
 	dir := filepath.Join(all, b.Cfg.Name+"-"+b.Began.UTC().Format(logs.LogDirTimeLayout))
 	done := b.Reporter.Start("Collecting logs", 0)
-	opt := logdump.Options{Cluster: b.Cfg.Name, Provider: b.Provider, Machines: logs.Machines(ctx, b.Provider, nodes), Dir: dir, API: api}
+	opt := logdump.Options{Cluster: b.Cfg.Name, Provider: b.Provider, Machines: logs.Machines(ctx, nodes), Dir: dir, API: api}
 	s, lerr := logdump.Export(ctx, opt)
 	done(nil)
 	if lerr != nil {

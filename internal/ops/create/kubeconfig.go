@@ -5,10 +5,8 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // publish writes the kubeconfig and tells the user that the cluster is already usable, because
@@ -19,7 +17,7 @@ func (c *creation) publish(ctx context.Context, site *site, api endpoint) error 
 		if err := markCreated(ctx, b); err != nil {
 			return err
 		}
-		if err := apiaccess.ShareKubeconfig(ctx, b.Env, b.Cfg.Name, []provider.Node{b.Nodes[b.Balancer()]}); err != nil {
+		if err := api.ShareKubeconfig(ctx); err != nil {
 			return err
 		}
 		if c.opt.NoKubeconfig {

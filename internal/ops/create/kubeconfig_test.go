@@ -160,7 +160,7 @@ func TestCreateRecordsItsKubeconfig(t *testing.T) {
 		t.Fatalf("nodes %v, %v", nodes, err)
 	}
 	for _, n := range nodes {
-		if f, err := cluster.FactsOf([]provider.Node{n}); err != nil || f.Kubeconfig != want {
+		if f, err := cluster.FactsOf([]cluster.Node{{Node: n}}); err != nil || f.Kubeconfig != want {
 			t.Errorf("%s: kubeconfig %q, %v; want %q", n.Name, f.Kubeconfig, err, want)
 		}
 	}

@@ -8,13 +8,12 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	nodeimage "github.com/kluster-project/kluster/node-image"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // A worker can run an older kubelet than the rest of the cluster. It boots from the cluster's node
@@ -54,10 +53,10 @@ func startKubelets(ctx context.Context, b *provision.Rendered, kubelets map[stri
 }
 
 func startKubeletsOf(ctx context.Context, b *provision.Rendered, version string, parts *nodeimages.Parts) error {
-	var nodes []provider.Node
+	var nodes []cluster.Node
 	for _, n := range b.Cfg.Nodes {
 		if n.KubernetesVersion == version {
-			if err := innode.WaitBooted(ctx, b.Provider, b.Nodes[n.Name]); err != nil {
+			if err := b.Nodes[n.Name].WaitBooted(ctx); err != nil {
 				return err
 			}
 			nodes = append(nodes, b.Nodes[n.Name])
@@ -75,14 +74,14 @@ func startKubeletsOf(ctx context.Context, b *provision.Rendered, version string,
 		return comp != nil && comp.Layer == kubeletLayer
 	}
 	for _, n := range nodes {
-		if err := imageparts.Replace(ctx, b.Env, n, parts); err != nil {
+		if err := imageparts.Replace(ctx, n, parts); err != nil {
 			return err
 		}
-		installed, err := imageparts.Manifest(ctx, b.Env, n)
+		installed, err := imageparts.Manifest(ctx, n)
 		if err != nil {
 			return err
 		}
-		if err := imageparts.Keep(ctx, b.Env, n, imageparts.With(installed, parts.Manifest, isReplaced)); err != nil {
+		if err := imageparts.Keep(ctx, n, imageparts.With(installed, parts.Manifest, isReplaced)); err != nil {
 			return err
 		}
 		if err := b.StartKubelet(ctx, n); err != nil {

@@ -72,7 +72,7 @@ func TestOlderKubelets(t *testing.T) {
 		if diff := cmp.Diff([]string{"c-worker-1: replaced", "c-worker-1: started"}, did); diff != "" {
 			t.Error(diff)
 		}
-		nodes, err := cluster.LiveNodes(t.Context(), env.Provider, "c")
+		nodes, err := cluster.LiveNodes(t.Context(), env, "c")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,11 +83,11 @@ func TestOlderKubelets(t *testing.T) {
 		if versions["c-worker-1"] != older {
 			t.Errorf("versions %v", versions)
 		}
-		worker, err := cluster.Machine(t.Context(), env.Provider, "c", "c-worker-1")
+		worker, err := cluster.Machine(t.Context(), env, "c", "c-worker-1")
 		if err != nil {
 			t.Fatal(err)
 		}
-		installed, err := cluster.InstalledManifest(t.Context(), env.Provider, worker)
+		installed, err := worker.InstalledManifest(t.Context())
 		if err != nil || installed.Kubernetes != "v1.36.3" || installed.Components[1].Version != "v1.36.3" {
 			t.Errorf("%+v, %v", installed, err)
 		}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/input"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/spec/pki"
@@ -46,7 +45,7 @@ func readMounted(access provider.Access, n clusterconfig.Node, at string) ([]byt
 // corresponding host path. The host path is "" if there is no such mount.
 func mountOf(n clusterconfig.Node, at string) (m clusterconfig.Mount, host string) {
 	for _, other := range n.Mounts {
-		if innode.Within(at, other.ContainerPath) && len(other.ContainerPath) > len(m.ContainerPath) {
+		if cluster.Within(at, other.ContainerPath) && len(other.ContainerPath) > len(m.ContainerPath) {
 			m = other
 			host = filepath.Join(m.HostPath, strings.TrimPrefix(at, m.ContainerPath))
 		}

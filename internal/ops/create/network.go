@@ -12,7 +12,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
@@ -45,7 +44,7 @@ func (c *creation) reserveName(ctx context.Context, imaged *provision.Imaged, si
 		})
 		if errors.Is(err, provider.ErrNameTaken) {
 			c.undo.created = false
-			return nil, clusterstate.LostName(ctx, b.Provider, cfg.Name, err)
+			return nil, clusterstate.LostName(ctx, b.Env, cfg.Name, err)
 		}
 		return b, err
 	})
@@ -73,7 +72,7 @@ func createLoadBalancer(ctx context.Context, b *provision.Placed) error {
 	}
 	spec := apiservers.BalancerSpec(labels, b.Facts.NetworkOf(b.Cfg.Name), b.Image[b.Cfg.Nodes[0].Name], ports)
 	spec.Aliases = []string{cluster.APIHost(b.Cfg.Name)}
-	lb, err := b.Provider.CreateNode(ctx, spec)
+	lb, err := b.Env.CreateNode(ctx, spec)
 	if err != nil {
 		return err
 	}
@@ -92,7 +91,7 @@ func (c *creation) createNetwork(ctx context.Context, b *provision.Placed, site 
 			b.Facts.Subnets = net.Subnets
 		}
 		assignAddrs(b)
-		return apiaccess.JoinNetwork(ctx, b.Provider, b.Facts.NetworkOf(b.Cfg.Name), site.access)
+		return cluster.JoinNetwork(ctx, b.Provider, b.Facts.NetworkOf(b.Cfg.Name), site.access)
 	})
 }
 

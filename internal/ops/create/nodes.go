@@ -11,7 +11,6 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/naming"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // nodeConf returns the configuration that a node boots with.
@@ -52,6 +51,6 @@ func nodesWith(cfg *clusterconfig.Cluster, role nodespec.Role) []clusterconfig.N
 }
 
 // eachNode runs f concurrently for all nodes of a role.
-func eachNode(ctx context.Context, b *provision.Batch, role nodespec.Role, f func(context.Context, provider.Node) error) error {
+func eachNode(ctx context.Context, b *provision.Batch, role nodespec.Role, f func(context.Context, cluster.Node) error) error {
 	return xslices.Parallel(ctx, nodesWith(b.Cfg, role), func(ctx context.Context, n clusterconfig.Node) error { return f(ctx, b.Nodes[n.Name]) })
 }

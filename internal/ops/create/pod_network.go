@@ -5,10 +5,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
-	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/addon"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
-	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // fetchPodNetwork downloads or builds the artifacts of the pod network. Its result is nil if the pod
@@ -23,11 +23,10 @@ func (c *creation) fetchPodNetwork(background *steps.Group, job *addon.Job) *ste
 
 // installNetwork installs the pod network add-on. It loads the images first, because nodes may not
 // be able to pull them.
-func installNetwork(ctx context.Context, b *provision.API, network *addon.Job, values addonspec.Values, step status.Step) error {
-	for _, role := range []nodespec.Role{nodespec.RoleControlPlane, nodespec.RoleWorker} {
-		if err := waitBooted(ctx, b.Batch, role); err != nil {
-			return err
-		}
+func installNetwork(ctx context.Context, api *cluster.Cluster, network *addon.Job, values addonspec.Values, step status.Step) error {
+	err := xslices.Parallel(ctx, api.Nodes(), func(ctx context.Context, n cluster.Node) error { return n.WaitBooted(ctx) })
+	if err != nil {
+		return err
 	}
-	return install(ctx, b, network, values, step)
+	return install(ctx, api, network, values, step)
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -28,8 +26,7 @@ func (c *creation) prepareCluster(ctx context.Context, site *site, api endpoint)
 	return c.do(ctx, "prepare", "Preparing the cluster", func(ctx context.Context, step status.Step) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, limit, cluster.ReadyTimeoutError(limit))
 		defer cancel()
-		nodes := slices.DeleteFunc(slices.Collect(maps.Values(b.Nodes)), cluster.IsLoadBalancer)
-		err := site.preparation.Run(ctx, prepare.Target{Nodes: nodes, Client: api.Client, Dynamic: api.Dynamic, Kubeconfig: api.kubeconfig}, step)
+		err := site.preparation.Run(ctx, prepare.Target{Nodes: api.Nodes(), Client: api.Client, Dynamic: api.Dynamic, Kubeconfig: api.kubeconfig}, step)
 		if err != nil && c.opt.KeepReady {
 			c.undo.keep = keepUnprepared
 		}

@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/trace"
-	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/ownership"
 )
@@ -35,7 +35,7 @@ done 2>/dev/null`
 
 // dnsProbe proves that a new cluster's DNS and Services work.
 type dnsProbe struct {
-	api   *provision.API
+	api   *cluster.Cluster
 	image string
 	// dnsRuns is called when the cluster DNS pods run, or the probe stops watching them.
 	dnsRuns func()
@@ -51,14 +51,14 @@ func (p dnsProbe) verifyDNS(ctx context.Context, step status.Step) error {
 func (p dnsProbe) startProbe(ctx context.Context) error {
 	defer trace.Start(ctx, trace.Act, "API", "create the pod that proves DNS").End()
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Name: probeName}}
-	err := p.api.Persist(ctx, "creating service account "+probeName, func(ctx context.Context) error {
+	err := apicall.Persist(ctx, "creating service account "+probeName, func(ctx context.Context) error {
 		_, err := p.api.Client.CoreV1().ServiceAccounts(probeNamespace).Create(ctx, account, metav1.CreateOptions{})
 		return apicall.Ignore(err, apierrors.IsAlreadyExists)
 	})
 	if err != nil {
 		return err
 	}
-	return p.api.Persist(ctx, "creating pod "+probeName, func(ctx context.Context) error {
+	return apicall.Persist(ctx, "creating pod "+probeName, func(ctx context.Context) error {
 		_, err := p.api.Client.CoreV1().Pods(probeNamespace).Create(ctx, p.probe(), metav1.CreateOptions{})
 		return apicall.Ignore(err, apierrors.IsAlreadyExists)
 	})
@@ -101,7 +101,7 @@ func (p dnsProbe) waitProbe(ctx context.Context, step status.Step) error {
 	defer trace.Start(ctx, trace.Act, "API", "wait for the pod that proves DNS").End()
 	var last string
 	which := metav1.ListOptions{FieldSelector: "metadata.name=" + probeName}
-	err := p.api.FollowPods(ctx, probeNamespace, which, func(pods map[string]*corev1.Pod) (bool, error) {
+	err := apicall.FollowPods(ctx, p.api.Client, probeNamespace, which, func(pods map[string]*corev1.Pod) (bool, error) {
 		pod := pods[probeNamespace+"/"+probeName]
 		if pod == nil {
 			return false, nil
@@ -135,14 +135,14 @@ func (p dnsProbe) probeResolved(ctx context.Context) bool {
 }
 
 func (p dnsProbe) removeProbe(ctx context.Context) error {
-	err := p.api.Persist(ctx, "removing pod "+probeName, func(ctx context.Context) error {
+	err := apicall.Persist(ctx, "removing pod "+probeName, func(ctx context.Context) error {
 		err := p.api.Client.CoreV1().Pods(probeNamespace).Delete(ctx, probeName, *metav1.NewDeleteOptions(0))
 		return apicall.Ignore(err, apierrors.IsNotFound)
 	})
 	if err != nil {
 		return err
 	}
-	return p.api.Persist(ctx, "removing service account "+probeName, func(ctx context.Context) error {
+	return apicall.Persist(ctx, "removing service account "+probeName, func(ctx context.Context) error {
 		err := p.api.Client.CoreV1().ServiceAccounts(probeNamespace).Delete(ctx, probeName, metav1.DeleteOptions{})
 		return apicall.Ignore(err, apierrors.IsNotFound)
 	})

@@ -11,12 +11,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // waitReady waits until the cluster is usable.
@@ -28,7 +26,7 @@ func waitReady(ctx context.Context, b *provision.Rendered, opt Options, probe dn
 		defer cancel()
 	}
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return probe.api.WaitNodes(groupCtx, step, reachesServices(b.Cfg)) })
+	group.Go(func() error { return b.WaitNodes(groupCtx, probe.api, step, reachesServices(b.Cfg)) })
 	group.Go(func() error { // fail fast if a worker does not boot
 		return waitBooted(groupCtx, b.Batch, nodespec.RoleWorker)
 	})
@@ -53,16 +51,11 @@ func waitReady(ctx context.Context, b *provision.Rendered, opt Options, probe dn
 }
 
 // readyWait is one of the waits of package ready.
-type readyWait func(ready.Cluster, context.Context, status.Step) error
+type readyWait func(context.Context, *cluster.Cluster, status.Step) error
 
 // awaitReady only warns of what is not ready, because the user's configuration may be the reason.
-func awaitReady(ctx context.Context, api *provision.API, step status.Step, wait readyWait) error {
-	machines, err := cluster.Existing(ctx, api.Provider, api.Cfg.Name)
-	if err != nil {
-		return err
-	}
-	now := ready.Cluster{Env: api.Env, Client: api.Client, Dynamic: api.Dynamic, Machines: machines}
-	now.Warn(ctx, wait(now, ctx, step))
+func awaitReady(ctx context.Context, api *cluster.Cluster, step status.Step, wait readyWait) error {
+	ready.Warn(ctx, api, wait(ctx, api, step))
 	return context.Cause(ctx)
 }
 
@@ -99,7 +92,7 @@ func reachesServices(cfg *clusterconfig.Cluster) bool {
 // markCreated writes a marker file, so that later commands know that creation finished. Every
 // control plane node gets a copy, so the marker survives the removal of a node.
 func markCreated(ctx context.Context, b *provision.Batch) error {
-	return eachNode(ctx, b, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
-		return innode.PutFiles(ctx, b.Provider, n, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(b.ID + "\n")})
+	return eachNode(ctx, b, nodespec.RoleControlPlane, func(ctx context.Context, n cluster.Node) error {
+		return n.PutFiles(ctx, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(b.ID + "\n")})
 	})
 }

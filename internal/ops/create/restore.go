@@ -152,17 +152,16 @@ func (p *blueprint) withSavedFiles(files []nodespec.File) []nodespec.File {
 
 // awaitWorkloads waits until the pods that were Ready in the snapshot are Ready again and their
 // Services route to them.
-func (c *creation) awaitWorkloads(ctx context.Context, plan *blueprint, api *provision.API) error {
+func (c *creation) awaitWorkloads(ctx context.Context, plan *blueprint, api *cluster.Cluster) error {
 	if plan.from == nil {
 		return nil
 	}
 	return c.do(ctx, "workloads", "Waiting for pods", func(ctx context.Context, step status.Step) error {
-		opt := workload.Options{Cluster: c.batch.Cfg.Name, Client: api.Client}
 		saved := workload.Saved{Pods: plan.saved.move.Ready, At: plan.from.Content.Created}
-		if err := workload.AwaitRestored(ctx, c.batch.Env, opt, saved, step); err != nil {
+		if err := workload.AwaitRestored(ctx, api, saved, step); err != nil {
 			return err
 		}
-		return awaitReady(ctx, api, step, ready.Cluster.Await)
+		return awaitReady(ctx, api, step, ready.Await)
 	})
 }
 

@@ -20,7 +20,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/imagevolume"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/load"
@@ -129,7 +128,7 @@ func unpack(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot
 	}
 	return snapshotfmt.Pipe(func(w io.Writer) error { return writeLayout(ctx, w, from, all, step) }, func(r io.Reader) error {
 		args := []string{runtime.Name, runtime.Store.Fill, nodespec.SnapshotStoreMark}
-		return innode.Script(ctx, b.Provider, helper.ID, unpackScript, provider.Command{Args: args, Dir: runtime.StateDir, Stdin: r, Bulk: true})
+		return helper.Script(ctx, unpackScript, provider.Command{Args: args, Dir: runtime.StateDir, Stdin: r, Bulk: true})
 	})
 }
 
@@ -180,7 +179,7 @@ func writeLayout(ctx context.Context, w io.Writer, from *snapshotfmt.Snapshot, a
 
 // loadImages loads the snapshot's images into the nodes, which must have booted.
 func loadImages(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snapshot, step status.Step) error {
-	nodes := map[string][]provider.Node{}
+	nodes := map[string][]cluster.Node{}
 	for _, n := range b.Cfg.Nodes {
 		nodes[n.Runtime] = append(nodes[n.Runtime], b.Nodes[n.Name])
 	}
@@ -205,8 +204,8 @@ func recordLoaded(ctx context.Context, b *provision.Batch, from *snapshotfmt.Sna
 	if from == nil {
 		return nil
 	}
-	nodes := xslices.Map(b.Cfg.Nodes, func(n clusterconfig.Node) provider.Node { return b.Nodes[n.Name] })
-	return load.RecordLoaded(ctx, b.Provider, nodes, from.Content.Loaded)
+	nodes := xslices.Map(b.Cfg.Nodes, func(n clusterconfig.Node) cluster.Node { return b.Nodes[n.Name] })
+	return load.RecordLoaded(ctx, nodes, from.Content.Loaded)
 }
 
 // savedSource is an imagestream.Source for a snapshot's images.

@@ -8,14 +8,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // restoresData reports whether the nodes get data from a snapshot after they have booted.
@@ -62,8 +60,8 @@ func restoreData(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Sna
 			return err
 		}
 	}
-	return eachNode(ctx, b.Batch, nodespec.RoleControlPlane, func(ctx context.Context, n provider.Node) error {
-		return innode.PutFiles(ctx, b.Provider, n, nodespec.File{Path: kubeadm.VolumesRestoredFile, Mode: 0o644})
+	return eachNode(ctx, b.Batch, nodespec.RoleControlPlane, func(ctx context.Context, n cluster.Node) error {
+		return n.PutFiles(ctx, nodespec.File{Path: kubeadm.VolumesRestoredFile, Mode: 0o644})
 	})
 }
 
@@ -72,12 +70,12 @@ func fillVolumes(ctx context.Context, b *provision.Batch, from *snapshotfmt.Snap
 	if len(volumes) == 0 && !loadsImages(b, from) {
 		return nil
 	}
-	if err := innode.WaitBooted(ctx, b.Provider, n); err != nil {
+	if err := n.WaitBooted(ctx); err != nil {
 		return err
 	}
 	for _, v := range volumes {
 		volume := localvolume.Volume{Node: n, Dir: v.Path}
-		err := from.Unpack(ctx, v.Blob, func(r io.Reader) error { return volume.Restore(ctx, b.Env, r) })
+		err := from.Unpack(ctx, v.Blob, func(r io.Reader) error { return volume.Restore(ctx, r) })
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/imagevolume"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -112,7 +111,7 @@ func (c *creation) rollback(ctx context.Context) error {
 	b := c.batch
 	var errs []error
 	if c.undo.kubeconfig != "" {
-		errs = append(errs, apiaccess.RemoveEntry(ctx, b.Env, []string{c.undo.kubeconfig}, b.Cfg.Name, []string{b.ID}))
+		errs = append(errs, cluster.RemoveEntry(ctx, b.Env, []string{c.undo.kubeconfig}, b.Cfg.Name, []string{b.ID}))
 	}
 	errs = append(errs, removeCreated(ctx, b), imagevolume.Release(ctx, b.Provider, c.undo.facts))
 	if volume := c.undo.unpacked().partial; volume != "" {

@@ -9,13 +9,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/cluster/runtimesettings"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // checkRuntimes checks that the host can run the nodes' OCI runtimes.
@@ -58,11 +56,11 @@ func noteIgnoredPatches(b *provision.Imaged, config cri.Patchable) {
 
 // warnOfUnusedSettings asks only the nodes that have the user's settings for a runtime.
 func warnOfUnusedSettings(ctx context.Context, b *provision.Batch) {
-	var nodes []provider.Node
+	var nodes []cluster.Node
 	for _, n := range b.Cfg.Nodes {
 		patches := b.Cfg.WithRuntimePatches(nodespec.Node{}, n)
 		isConfigured := func(config cri.Patchable) bool {
-			isMounted := func(m clusterconfig.Mount) bool { return innode.Within(m.ContainerPath, path.Dir(config.File)) }
+			isMounted := func(m clusterconfig.Mount) bool { return cluster.Within(m.ContainerPath, path.Dir(config.File)) }
 			return config.IsPatched(patches) || slices.ContainsFunc(n.Mounts, isMounted)
 		}
 		if slices.ContainsFunc(cri.Patchables(), isConfigured) {

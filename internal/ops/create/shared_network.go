@@ -52,13 +52,13 @@ func reserveSubnets(ctx context.Context, b *provision.Placed, site *site, reserv
 
 // subnetsOfOthers returns the subnets that other clusters use within the shared network.
 func subnetsOfOthers(ctx context.Context, b *provision.Batch) ([]netip.Prefix, error) {
-	nodes, err := b.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: ""})
+	nodes, err := b.Env.Select(ctx, provider.Selector{nodespec.LabelCluster: ""})
 	if err != nil {
 		return nil, err
 	}
 	var taken []netip.Prefix
 	for _, n := range nodes {
-		f, err := cluster.FactsOf([]provider.Node{n})
+		f, err := cluster.FactsOf([]cluster.Node{n})
 		if err == nil && f.Network == b.Cfg.SharedNetwork && n.Labels[nodespec.LabelCreation] != b.ID {
 			taken = append(taken, f.Subnets...)
 		}

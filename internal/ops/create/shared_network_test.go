@@ -124,7 +124,7 @@ func TestWhoPublishesTheAPI(t *testing.T) {
 		if _, err := p.CreateNode(t.Context(), spec); err != nil {
 			t.Fatal(err)
 		}
-		machines, err := p.Nodes(t.Context(), provider.Selector{nodespec.LabelCluster: "c"})
+		machines, err := clustertest.Env(t, p).Select(t.Context(), provider.Selector{nodespec.LabelCluster: "c"})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -32,16 +31,16 @@ func (p *blueprint) createNodes(ctx context.Context) (server string, err error) 
 		return "", err
 	}
 	machines := slices.Collect(maps.Values(p.batch.Nodes))
-	if err := apiaccess.KeepForward(ctx, p.batch.Env, machines, p.site.access); err != nil {
+	if err := cluster.KeepForward(ctx, p.batch.Env, machines, p.site.access); err != nil {
 		return "", err
 	}
 	return cluster.ServerOf(machines, p.site.access)
 }
 
-func (p *blueprint) createNode(ctx context.Context, n clusterconfig.Node) (node provider.Node, err error) {
+func (p *blueprint) createNode(ctx context.Context, n clusterconfig.Node) (node cluster.Node, err error) {
 	files, err := p.nodeFiles(n)
 	if err != nil {
-		return provider.Node{}, err
+		return cluster.Node{}, err
 	}
 	chosen := hasChosenPort(n.Ports) || publishesAPI(p.batch.Cfg, n) && p.batch.Cfg.Networking.APIServerPort == 0
 	remove := func(ctx context.Context) error { return removeNode(ctx, p.batch.Batch, n.Name) }
@@ -50,7 +49,7 @@ func (p *blueprint) createNode(ctx context.Context, n clusterconfig.Node) (node 
 		if err != nil {
 			return err
 		}
-		if node, err = p.batch.Provider.CreateNode(ctx, spec); err != nil {
+		if node, err = p.batch.Env.CreateNode(ctx, spec); err != nil {
 			return err
 		}
 		if err := checkDevicePlugin(ctx, p.batch, node); err != nil {

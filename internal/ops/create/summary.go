@@ -40,7 +40,7 @@ func summarize(ctx context.Context, b *provision.Placed, site *site, from *snaps
 		b.Note("the snapshot does not contain the volumes and images of " + strings.Join(from.Content.NodesWithoutData(), ", ") + ", which did not run when it was saved")
 	}
 	noteRuntimes(b.Imaged)
-	nodes, err := cluster.Nodes(ctx, b.Provider, b.Cfg.Name)
+	nodes, err := cluster.Nodes(ctx, b.Env, b.Cfg.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -33,8 +33,8 @@ func mirrorFiles(site *site) ([]nodespec.File, error) {
 
 // announceRegistry publishes the local-registry-hosting ConfigMap if the cluster has a local
 // registry.
-func announceRegistry(ctx context.Context, b *provision.API) error {
-	local := b.Cfg.Registries.Local
+func announceRegistry(ctx context.Context, api *cluster.Cluster, cfg *clusterconfig.Cluster) error {
+	local := cfg.Registries.Local
 	if local == nil {
 		return nil
 	}
@@ -42,7 +42,7 @@ func announceRegistry(ctx context.Context, b *provision.API) error {
 	if err != nil {
 		return err
 	}
-	return b.Apply(ctx, hosting)
+	return api.Apply(ctx, hosting)
 }
 
 func warnOfLocalPush(b *provision.Batch, host provider.Host) {

@@ -167,7 +167,7 @@ func TestEveryCommandRefusesAHeldLock(t *testing.T) {
 			t.Helper()
 			w := newHAWorld(t)
 			must(t, w.creation(t.Context()))
-			machines, err := cluster.Existing(t.Context(), w.Env.Provider, "c")
+			machines, err := cluster.Machines(t.Context(), w.Env, "c")
 			must(t, err)
 			_, unlock, err := clusterlock.Acquire(t.Context(), w.Env, changespec.Reset, "c", machines)
 			must(t, err)

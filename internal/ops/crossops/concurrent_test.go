@@ -311,7 +311,7 @@ func TestDeleteDuringLifecycleCommand(t *testing.T) {
 			l := clustertest.NewLab(t)
 			aCluster(t, l)
 			env := l.Env(t, l)
-			nodes, err := cluster.Existing(t.Context(), env.Provider, "c")
+			nodes, err := cluster.Machines(t.Context(), env, "c")
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -356,7 +356,7 @@ func TestVerbsDoNotSeeTheRegistry(t *testing.T) {
 	p := clustertest.Connected(t, "etc/none")
 	env := clustertest.Env(t, p)
 	clustertest.AddRegistry(t, p)
-	nodes, err := cluster.Nodes(t.Context(), env.Provider, "c")
+	nodes, err := cluster.Nodes(t.Context(), env, "c")
 	if err != nil || slices.ContainsFunc(nodes, func(n cluster.NodeInfo) bool { return n.Name == "c-registry" }) {
 		t.Errorf("nodes %+v, %v", nodes, err)
 	}

@@ -70,7 +70,7 @@ func TestLockOfAnotherHostLastsAsLongAsItsLease(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			must(t, w.creation(t.Context()))
-			machines, err := cluster.Existing(t.Context(), w.Env.Provider, "c")
+			machines, err := cluster.Machines(t.Context(), w.Env, "c")
 			must(t, err)
 			alice, cutOff := w.alice(t)
 			_, unlock, err := clusterlock.Acquire(t.Context(), alice, changespec.Upgrade, "c", machines)
@@ -97,7 +97,7 @@ func TestLostLockCancelsTheChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		must(t, w.creation(t.Context()))
-		machines, err := cluster.Existing(t.Context(), w.Env.Provider, "c")
+		machines, err := cluster.Machines(t.Context(), w.Env, "c")
 		must(t, err)
 		locked, unlock, err := clusterlock.Acquire(t.Context(), w.Env, changespec.Upgrade, "c", machines)
 		must(t, err)
@@ -141,7 +141,7 @@ func TestHelperAndFaultOfAnotherHostLastAsLongAsTheirLeases(t *testing.T) {
 		helper, err := nodeimages.NewHelper(t.Context(), alice, provider.NodeSpec{Image: clustertest.Image})
 		must(t, err)
 		defer func() { must(t, helper.Remove()) }()
-		worker, err := cluster.Machine(t.Context(), w.Env.Provider, "c", "c-worker-1")
+		worker, err := cluster.Machine(t.Context(), w.Env, "c", "c-worker-1")
 		must(t, err)
 		pause := faultrecord.GuardedFault{Targets: []string{worker.ID}, Image: worker.Image, Active: faultspec.Active{ID: "f", Cluster: "c", Kind: faultspec.Pause, Undo: faultspec.ByGuard, Until: time.Now().Add(time.Hour)}}
 		guarding, stop := context.WithCancel(t.Context())
@@ -154,7 +154,7 @@ func TestHelperAndFaultOfAnotherHostLastAsLongAsTheirLeases(t *testing.T) {
 			must(t, cleanup.Sweep(t.Context(), w.Env))
 			helpers, err := w.Nodes(t.Context(), provider.Selector{clusterlock.BuildLabel: ""})
 			must(t, err)
-			worker, err = cluster.Machine(t.Context(), w.Env.Provider, "c", "c-worker-1")
+			worker, err = cluster.Machine(t.Context(), w.Env, "c", "c-worker-1")
 			if err != nil || (len(helpers) == 1) != want || (worker.State == provider.StatePaused) != want {
 				t.Errorf("alice is alive: %v; %d helpers, the worker is %s, %v", want, len(helpers), worker.State, err)
 			}
@@ -176,7 +176,7 @@ func TestLoserOfARaceNamesTheWinner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		must(t, w.creation(t.Context()))
-		machines, err := cluster.Existing(t.Context(), w.Env.Provider, "c")
+		machines, err := cluster.Machines(t.Context(), w.Env, "c")
 		must(t, err)
 		alice, _ := w.alice(t)
 		tries, unlock := 0, func() {}

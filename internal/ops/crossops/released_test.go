@@ -33,7 +33,7 @@ func TestReleasedClusters(t *testing.T) {
 			if c := all[0]; c.Name != "old" || c.Kubernetes != "v1.36.3" || c.Runtime != "containerd" {
 				t.Errorf("%+v", c)
 			}
-			nodes, err := cluster.LiveNodes(t.Context(), env.Provider, "old")
+			nodes, err := cluster.LiveNodes(t.Context(), env, "old")
 			if err != nil || len(nodes) != 4 || nodes[0].Name != "old-control-plane-1" || nodes[0].Runtime != "containerd" {
 				t.Errorf("%+v, %v", nodes, err)
 			}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/evidence/logdump"
 	"github.com/kluster-project/kluster/internal/evidence/secretindex"
@@ -112,7 +111,12 @@ func (c envClusters) Secrets(ctx context.Context, name string) *secretindex.Inde
 }
 
 func (c envClusters) AddNodes(ctx context.Context, export *logdump.Options) error {
-	return logs.AddNodes(ctx, c.Env, export)
+	opened, err := cluster.Open(ctx, c.Env, export.Cluster)
+	if err != nil {
+		return err
+	}
+	logs.AddNodes(ctx, opened, export)
+	return nil
 }
 
 func (c envClusters) Delete(ctx context.Context, name, kubeconfig string) (bool, error) {
@@ -144,11 +148,11 @@ func (c envClusters) TryPull(ctx context.Context, name, ref string) (string, err
 }
 
 func (c envClusters) Checkout(ctx context.Context, name string) (string, error) {
-	nodes, _, err := cluster.MachinesOf(ctx, c.Provider, name)
+	opened, err := cluster.Open(ctx, c.Env, name)
 	if err != nil {
 		return "", err
 	}
-	for _, n := range nodes {
+	for _, n := range opened.Machines {
 		manifest, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
 		if err != nil {
 			continue // a load balancer has none
@@ -188,9 +192,9 @@ func (c envClusters) BuildOptions(ctx context.Context, step status.Step) (build.
 }
 
 func (c envClusters) Kubeconfig(ctx context.Context, name string, internal bool) ([]byte, error) {
-	return apiaccess.Kubeconfig(ctx, c.Env, name, internal)
+	return cluster.Kubeconfig(ctx, c.Env, name, internal)
 }
 
 func (c envClusters) Exec(ctx context.Context, name, node string, cmd provider.Command) error {
-	return cluster.Exec(ctx, c.Provider, name, node, cmd)
+	return cluster.Exec(ctx, c.Env, name, node, cmd)
 }

@@ -34,9 +34,9 @@ type injection struct {
 	env        *cluster.Env
 	info       faultspec.Info
 	faultspec.Active
-	targets  []provider.Node
-	machines []provider.Node // all machines in the cluster
-	pods     *podSides       // nil if the targets are nodes
+	targets  []cluster.Node
+	machines []cluster.Node // all machines in the cluster
+	pods     *podSides      // nil if the targets are nodes
 }
 
 // Inject injects a fault and returns once it is in effect. The fault is undone when it expires,
@@ -57,29 +57,29 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := cluster.Existing(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
 	var pods *podSides
 	if spec.TargetsPods() {
-		pods, err = findPods(ctx, env, name, spec.Params)
+		pods, err = findPods(ctx, c, spec.Params)
 		if err != nil {
 			return nil, err
 		}
 		spec.Nodes = pods.targetNodes()
 	}
-	targets, err := pick(name, nodes, spec.Nodes)
+	targets, err := pick(name, c.Machines, spec.Nodes)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(checkTargets(info, targets), checkProvider(env, spec.Kind, targets), checkProcess(spec, targets)); err != nil {
+	if err := errors.Join(checkTargets(info, targets), checkProvider(spec.Kind, targets), checkProcess(spec, targets)); err != nil {
 		return nil, err
 	}
-	h := &injection{env: env, startGuard: start, info: info, targets: targets, machines: nodes, pods: pods, Active: faultspec.Active{
+	h := &injection{env: env, startGuard: start, info: info, targets: targets, machines: c.Machines, pods: pods, Active: faultspec.Active{
 		ID: newFaultID(), Cluster: name, Kind: spec.Kind, Nodes: cluster.NodeNames(targets), Params: spec.Params, Undo: info.Undo,
 	}}
-	noteStart(ctx, h, spec.For) // first, because the fault may stop the nodes
+	noteStart(ctx, h, spec.For) // first, because the fault may stop the c.Machines
 	h.Since = time.Now().Round(time.Millisecond)
 	h.Until = h.Since.Add(spec.For)
 	apply := h.inNodes // blocks until the fault is in effect, and rolls back on failure
@@ -91,7 +91,7 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 	if err := apply(ctx); err != nil {
 		noteEnd(ctx, env, h.Active)
 		if failure.Code(err) == failure.CodeFailed {
-			err = failure.With(err, failure.Hint("check the health of the nodes: kluster top"))
+			err = failure.With(err, failure.Hint("check the health of the c.Machines: kluster top"))
 		}
 		return nil, fmt.Errorf("fault %s: %w", h, err)
 	}
@@ -102,15 +102,15 @@ func inject(ctx context.Context, env *cluster.Env, start guardStarter, name stri
 func newFaultID() string { return strings.ToLower(rand.Text()[:8]) }
 
 // pick looks up machines by name. The cluster prefix is optional.
-func pick(clusterName string, machines []provider.Node, names []string) ([]provider.Node, error) {
-	var found []provider.Node
+func pick(clusterName string, machines []cluster.Node, names []string) ([]cluster.Node, error) {
+	var found []cluster.Node
 	var errs []error
 	for _, name := range names {
-		i := slices.IndexFunc(machines, func(n provider.Node) bool { return isNamed(n, clusterName, name) })
+		i := slices.IndexFunc(machines, func(n cluster.Node) bool { return isNamed(n, clusterName, name) })
 		switch {
 		case i < 0:
 			errs = append(errs, &cluster.NotFoundError{Kind: "node", Name: name, Known: cluster.NodeNames(machines)})
-		case slices.ContainsFunc(found, func(n provider.Node) bool { return n.Name == machines[i].Name }):
+		case slices.ContainsFunc(found, func(n cluster.Node) bool { return n.Name == machines[i].Name }):
 			errs = append(errs, &cluster.InputError{Err: fmt.Errorf("node %q is specified more than once", machines[i].Name)})
 		default:
 			found = append(found, machines[i])
@@ -120,12 +120,12 @@ func pick(clusterName string, machines []provider.Node, names []string) ([]provi
 }
 
 // isNamed reports whether name refers to n, with or without the cluster prefix.
-func isNamed(n provider.Node, cluster, name string) bool {
+func isNamed(n cluster.Node, cluster, name string) bool {
 	return n.Name == name || n.Name == cluster+"-"+name
 }
 
 // checkTargets checks that the targets are running and that the fault kind supports their roles.
-func checkTargets(info faultspec.Info, targets []provider.Node) error {
+func checkTargets(info faultspec.Info, targets []cluster.Node) error {
 	var errs []error
 	for _, n := range targets {
 		role := n.Labels[nodespec.LabelRole]
@@ -142,10 +142,10 @@ func checkTargets(info faultspec.Info, targets []provider.Node) error {
 }
 
 // checkProvider fails if the provider cannot apply the fault to one of the targets.
-func checkProvider(env *cluster.Env, kind faultspec.Kind, targets []provider.Node) error {
+func checkProvider(kind faultspec.Kind, targets []cluster.Node) error {
 	if remedy, ok := faultrecord.Remedies[kind]; ok {
 		for _, n := range targets {
-			if err := remedy.Forbids(env.Provider, n); err != nil {
+			if err := remedy.Forbids(n); err != nil {
 				return err
 			}
 		}
@@ -154,14 +154,14 @@ func checkProvider(env *cluster.Env, kind faultspec.Kind, targets []provider.Nod
 }
 
 // checkProcess checks that the targets run the process to be killed.
-func checkProcess(spec faultspec.Spec, targets []provider.Node) error {
+func checkProcess(spec faultspec.Spec, targets []cluster.Node) error {
 	p, ok := faultspec.GetProcess(spec.Params[faultspec.ParamProcess])
 	if !ok {
 		return nil
 	}
 	var errs []error
 	for _, n := range targets {
-		balancer := cluster.IsLoadBalancer(n)
+		balancer := n.IsLoadBalancer()
 		switch {
 		case p.Balancer != balancer, p.ControlPlane && n.Labels[nodespec.LabelRole] != string(nodespec.RoleControlPlane):
 			errs = append(errs, &cluster.InputError{Err: fmt.Errorf("%s (role %s) does not run %s", n.Name, n.Labels[nodespec.LabelRole], p.Name)})
@@ -187,7 +187,7 @@ func List(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Ac
 
 // listGuarded returns the cluster's faults that a background process on the host will undo.
 func listGuarded(ctx context.Context, env *cluster.Env, cluster string) ([]faultspec.Active, error) {
-	records, err := faultrecord.Guarded(ctx, env.Provider, cluster)
+	records, err := faultrecord.Guarded(ctx, env, cluster)
 	var all []faultspec.Active
 	for _, g := range records {
 		all = append(all, g.Active)
@@ -268,7 +268,7 @@ func clearAll(ctx context.Context, env *cluster.Env, all []faultspec.Active, ids
 
 func clearOne(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
 	if a.Undo == faultspec.ByGuard {
-		return faultrecord.UndoGuarded(ctx, env.Provider, a.Cluster, a.ID)
+		return faultrecord.UndoGuarded(ctx, env, a.Cluster, a.ID)
 	}
 	return undoInNodes(ctx, env, a)
 }
@@ -307,16 +307,16 @@ func pollInterval(a faultspec.Active) time.Duration {
 // exists reports whether a fault is still active. It returns false if the cluster is gone.
 func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, error) {
 	if a.Undo == faultspec.ByGuard {
-		guarded, err := faultrecord.Guarded(ctx, env.Provider, a.Cluster)
+		guarded, err := faultrecord.Guarded(ctx, env, a.Cluster)
 		return slices.ContainsFunc(guarded, func(g faultrecord.GuardedFault) bool { return g.ID == a.ID }), err
 	}
-	nodes, err := cluster.Machines(ctx, env.Provider, a.Cluster)
+	nodes, err := cluster.Machines(ctx, env, a.Cluster)
 	if err != nil {
 		return false, err
 	}
 	// Query only the nodes that may have this fault, so that an unrelated hung node causes no delay.
 	if a.Params[faultspec.ParamPods] == "" {
-		nodes = slices.DeleteFunc(nodes, func(n provider.Node) bool { return !mayHaveFault(n, a) })
+		nodes = slices.DeleteFunc(nodes, func(n cluster.Node) bool { return !mayHaveFault(n, a) })
 	}
 	inside, err := faultsIn(ctx, env, nodes)
 	if slices.ContainsFunc(inside, hasID(a.ID)) {
@@ -331,6 +331,6 @@ func exists(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, er
 // isPaused reports whether any node that the fault may affect is paused. A paused node cannot
 // answer queries or undo the fault.
 func isPaused(ctx context.Context, env *cluster.Env, a faultspec.Active) (bool, error) {
-	nodes, err := cluster.Machines(ctx, env.Provider, a.Cluster)
-	return slices.ContainsFunc(nodes, func(n provider.Node) bool { return n.State == provider.StatePaused && mayHaveFault(n, a) }), err
+	nodes, err := cluster.Machines(ctx, env, a.Cluster)
+	return slices.ContainsFunc(nodes, func(n cluster.Node) bool { return n.State == provider.StatePaused && mayHaveFault(n, a) }), err
 }

@@ -850,11 +850,11 @@ func TestLifecycleCommandsEndFaults(t *testing.T) {
 		if _, err := inject(t.Context(), h.env, h.startGuard, "c", faultspec.Spec{Kind: faultspec.Kill, Nodes: []string{"worker-1", "lb"}}); err != nil {
 			t.Fatal(err)
 		}
-		guarded, err := faultrecord.Guarded(t.Context(), h.env.Provider, "c") // "kluster stop" does the same
+		guarded, err := faultrecord.Guarded(t.Context(), h.env, "c") // "kluster stop" does the same
 		if err != nil || len(guarded) != 1 {
 			t.Fatal(guarded, err)
 		}
-		if err := faultrecord.Undo(t.Context(), h.env.Provider, guarded[0]); err != nil {
+		if err := faultrecord.Undo(t.Context(), h.env, guarded[0]); err != nil {
 			t.Fatal(err)
 		}
 		if err := h.StopNode(t.Context(), "c-worker-1", time.Second); err != nil {

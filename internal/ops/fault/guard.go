@@ -79,7 +79,7 @@ func awaitGuard(answers io.ReadCloser) error {
 // checkDuplicate fails if a target already has a fault of the same kind. If two injections race,
 // the one that was recorded later fails.
 func checkDuplicate(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
-	all, err := faultrecord.Guarded(ctx, env.Provider, a.Cluster)
+	all, err := faultrecord.Guarded(ctx, env, a.Cluster)
 	if err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func Guard(ctx context.Context, env *cluster.Env, order io.Reader, answers io.Wr
 	var g faultrecord.GuardedFault
 	err := json.NewDecoder(order).Decode(&g)
 	if err == nil {
-		defer clusterlock.Hold(ctx, env.Provider, provider.Selector{nodespec.LabelCluster: g.Cluster, faultrecord.Label: g.ID}, nil)()
+		defer clusterlock.Hold(ctx, env, provider.Selector{nodespec.LabelCluster: g.Cluster, faultrecord.Label: g.ID}, nil)()
 		err = beginGuarded(ctx, env, g, answers)
 	}
 	if err != nil {
@@ -138,7 +138,7 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g faultrecord.GuardedFa
 		return err
 	}
 	begin := func() error {
-		if err := faultrecord.Save(ctx, env.Provider, g); err != nil {
+		if err := faultrecord.Save(ctx, env, g); err != nil {
 			return err
 		}
 		if err := checkDuplicate(ctx, env, g.Active); err != nil {
@@ -157,7 +157,7 @@ func beginGuarded(ctx context.Context, env *cluster.Env, g faultrecord.GuardedFa
 			return errors.Join(err, faultrecord.Forget(undo, env.Provider, g.Cluster, g.ID))
 		}
 		g.Targets = hit
-		return errors.Join(err, faultrecord.Undo(undo, env.Provider, g))
+		return errors.Join(err, faultrecord.Undo(undo, env, g))
 	}
 	reply(answers, guardAnswer{})
 	return nil
@@ -176,6 +176,6 @@ func endGuarded(ctx context.Context, env *cluster.Env, g faultrecord.GuardedFaul
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), g.Until.Add(guardRetryLimit))
 	defer cancel()
 	return wait.Until(ctx, wait.Steady(guardRetry), func(ctx context.Context) error {
-		return faultrecord.UndoGuarded(ctx, env.Provider, g.Cluster, g.ID)
+		return faultrecord.UndoGuarded(ctx, env, g.Cluster, g.ID)
 	})
 }

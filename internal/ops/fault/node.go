@@ -65,7 +65,7 @@ func (h *injection) sendOrders(ctx context.Context, act string, orders []faultsp
 	ahead := provider.ClockAhead(ctx, h.env.Provider)
 	errs := xslices.ParallelMap(orders, func(o faultspec.Order) error {
 		o.Active = shifted(o.Active, ahead)
-		return runAgent(ctx, h.env, h.node(o.Node), encode.JSON(o), nil, act)
+		return runAgent(ctx, h.node(o.Node), encode.JSON(o), nil, act)
 	})
 	return errors.Join(errs...)
 }
@@ -76,8 +76,8 @@ func shifted(a faultspec.Active, by time.Duration) faultspec.Active {
 	return a
 }
 
-func (h *injection) node(name string) provider.Node {
-	return h.machines[slices.IndexFunc(h.machines, func(n provider.Node) bool { return n.Name == name })]
+func (h *injection) node(name string) cluster.Node {
+	return h.machines[slices.IndexFunc(h.machines, func(n cluster.Node) bool { return n.Name == name })]
 }
 
 // agentUnknown is the exit status if kluster-node is too old to have the "fault" command.
@@ -87,11 +87,11 @@ var errFaultsUnsupported = errors.New("the node image is too old to support faul
 
 // runAgent runs "kluster-node fault" in a node. If answer is not nil, it decodes the JSON output
 // into answer.
-func runAgent(ctx context.Context, env *cluster.Env, n provider.Node, stdin []byte, answer any, args ...string) error {
+func runAgent(ctx context.Context, n cluster.Node, stdin []byte, answer any, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, execTimeout)
 	defer cancel()
 	var stdout bytes.Buffer
-	err := env.Provider.Exec(ctx, n.ID, provider.Command{
+	err := n.Exec(ctx, provider.Command{
 		Args: append([]string{nodespec.NodeBinary, "fault"}, args...), Stdin: bytes.NewReader(stdin), Stdout: &stdout,
 	})
 	if failed, ok := errors.AsType[*provider.ExecError](err); ok {
@@ -106,7 +106,7 @@ func runAgent(ctx context.Context, env *cluster.Env, n provider.Node, stdin []by
 }
 
 // agentError returns the agent's error message without the command line.
-func agentError(n provider.Node, failed *provider.ExecError) error {
+func agentError(n cluster.Node, failed *provider.ExecError) error {
 	if failed.Code == agentUnknown {
 		return failure.With(fmt.Errorf("%s: %w", n.Name, errFaultsUnsupported),
 			failure.Exit(failure.CodeHost), failure.Hint("recreate the cluster; kluster create builds an up-to-date node image"))
@@ -162,7 +162,7 @@ func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error
 	for _, t := range h.targets {
 		for _, o := range others {
 			at, peer, inbound, outbound := t, o, in, out
-			if cluster.IsLoadBalancer(t) {
+			if t.IsLoadBalancer() {
 				at, peer, inbound, outbound = o, t, out, in
 			}
 			addrs, err := h.addrsOf(ctx, peer)
@@ -192,10 +192,10 @@ func (h *injection) ordersBetween(ctx context.Context) ([]faultspec.Order, error
 
 // mayHaveFault reports whether the fault may be active in n. That is the case if n is a target, or
 // if n applies a network fault on behalf of the load balancer.
-func mayHaveFault(n provider.Node, a faultspec.Active) bool {
-	facts, _ := cluster.FactsOf([]provider.Node{n}) // on error, assume default node names
+func mayHaveFault(n cluster.Node, a faultspec.Active) bool {
+	facts, _ := cluster.FactsOf([]cluster.Node{n}) // on error, assume default node names
 	switch info, err := faultspec.Get(a.Kind); {
-	case cluster.IsLoadBalancer(n):
+	case n.IsLoadBalancer():
 		return false
 	case slices.Contains(a.Nodes, n.Name):
 		return true
@@ -208,8 +208,8 @@ func mayHaveFault(n provider.Node, a faultspec.Active) bool {
 
 // otherSide returns the machines at the other end of a network fault: those named by --from, or by
 // default all machines except the targets.
-func (h *injection) otherSide() ([]provider.Node, error) {
-	isTarget := func(n provider.Node) bool { return slices.Contains(h.Nodes, n.Name) }
+func (h *injection) otherSide() ([]cluster.Node, error) {
+	isTarget := func(n cluster.Node) bool { return slices.Contains(h.Nodes, n.Name) }
 	names := faultspec.Names(h.Params[faultspec.ParamFrom])
 	if names == nil {
 		return slices.DeleteFunc(slices.Clone(h.machines), isTarget), nil
@@ -223,19 +223,19 @@ func (h *injection) otherSide() ([]provider.Node, error) {
 
 // addrsOf returns a machine's IP addresses. The load balancer's addresses are assigned when it
 // starts, so addrsOf must query them. A stopped load balancer has no addresses.
-func (h *injection) addrsOf(ctx context.Context, n provider.Node) ([]netip.Addr, error) {
+func (h *injection) addrsOf(ctx context.Context, n cluster.Node) ([]netip.Addr, error) {
 	if len(n.Addrs) > 0 || n.State != provider.StateRunning {
 		return n.Addrs, nil
 	}
 	var addrs []netip.Addr
-	err := runAgent(ctx, h.env, n, nil, &addrs, "addresses")
+	err := runAgent(ctx, n, nil, &addrs, "addresses")
 	return addrs, err
 }
 
 // nodeFaults asks the running nodes for the faults that are active inside them. If some nodes do
 // not respond, it returns partial results and an error that names those nodes.
 func nodeFaults(ctx context.Context, env *cluster.Env, clusterName string) ([]faultspec.Active, error) {
-	nodes, err := cluster.Machines(ctx, env.Provider, clusterName)
+	nodes, err := cluster.Machines(ctx, env, clusterName)
 	if err != nil {
 		return nil, err
 	}
@@ -243,10 +243,10 @@ func nodeFaults(ctx context.Context, env *cluster.Env, clusterName string) ([]fa
 }
 
 // faultsIn asks the given nodes for their active faults and removes duplicates.
-func faultsIn(ctx context.Context, env *cluster.Env, nodes []provider.Node) ([]faultspec.Active, error) {
+func faultsIn(ctx context.Context, env *cluster.Env, nodes []cluster.Node) ([]faultspec.Active, error) {
 	found := make([][]faultspec.Order, len(nodes))
-	err := inEach(ctx, env, nodes, func(i int, n provider.Node) (err error) {
-		found[i], err = faultsOf(ctx, env, n)
+	err := inEach(ctx, env, nodes, func(i int, n cluster.Node) (err error) {
+		found[i], err = faultsOf(ctx, n)
 		return err
 	})
 	var all []faultspec.Active
@@ -265,12 +265,12 @@ func isRecordOf(id string) func(faultspec.Order) bool {
 }
 
 // runsFaults reports whether n is a running node.
-func runsFaults(n provider.Node) bool {
-	return !cluster.IsLoadBalancer(n) && n.State == provider.StateRunning
+func runsFaults(n cluster.Node) bool {
+	return !n.IsLoadBalancer() && n.State == provider.StateRunning
 }
 
 // inEach calls a function in parallel for each running node. It skips load balancers.
-func inEach(ctx context.Context, env *cluster.Env, machines []provider.Node, do func(i int, n provider.Node) error) error {
+func inEach(ctx context.Context, env *cluster.Env, machines []cluster.Node, do func(i int, n cluster.Node) error) error {
 	errs := make([]error, len(machines))
 	var group sync.WaitGroup
 	for i, n := range machines {
@@ -283,11 +283,11 @@ func inEach(ctx context.Context, env *cluster.Env, machines []provider.Node, do 
 }
 
 // faultsOf asks a node for the faults that are active inside it.
-func faultsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]faultspec.Order, error) {
+func faultsOf(ctx context.Context, n cluster.Node) ([]faultspec.Order, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, fmt.Errorf("timed out after %v", listTimeout))
 	defer cancel()
 	var found []faultspec.Order
-	err := runAgent(ctx, env, n, nil, &found, "list")
+	err := runAgent(ctx, n, nil, &found, "list")
 	if err == nil {
 		return found, nil
 	}
@@ -313,7 +313,7 @@ func (e *listError) Hint() string {
 
 // joinNodeErrors joins the errors of the nodes that are still running. It drops errors from nodes
 // that were stopped, paused or deleted in the meantime, and from nodes too old to support faults.
-func joinNodeErrors(ctx context.Context, env *cluster.Env, nodes []provider.Node, errs []error) error {
+func joinNodeErrors(ctx context.Context, env *cluster.Env, nodes []cluster.Node, errs []error) error {
 	for i, err := range errs {
 		if errors.Is(err, errFaultsUnsupported) {
 			errs[i] = nil
@@ -325,12 +325,12 @@ func joinNodeErrors(ctx context.Context, env *cluster.Env, nodes []provider.Node
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	now, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: nodes[0].Labels[nodespec.LabelCluster]})
+	now, err := env.Select(ctx, provider.Selector{nodespec.LabelCluster: nodes[0].Labels[nodespec.LabelCluster]})
 	if err != nil {
 		return err
 	}
 	for i, n := range nodes {
-		runs := slices.ContainsFunc(now, func(other provider.Node) bool { return other.ID == n.ID && other.State == provider.StateRunning })
+		runs := slices.ContainsFunc(now, func(other cluster.Node) bool { return other.ID == n.ID && other.State == provider.StateRunning })
 		if !runs {
 			errs[i] = nil
 		}

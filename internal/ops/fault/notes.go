@@ -10,7 +10,6 @@ import (
 	"github.com/kluster-project/kluster/internal/evidence/nodehistory"
 	"github.com/kluster-project/kluster/internal/spec/faultspec"
 	"github.com/kluster-project/kluster/internal/spec/history"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // noteStart notes a fault in the nodes' history, so that the exits that it causes are not taken for crashes.
@@ -28,7 +27,7 @@ var servesAPI = []string{"etcd", "apiserver", "keepalived"}
 
 // reachOf returns the containers that a fault can end. One that can take the API server away reaches
 // all nodes, because controllers exit when they lose their lease.
-func reachOf(a faultspec.Active, targets []provider.Node) *history.Reach {
+func reachOf(a faultspec.Active, targets []cluster.Node) *history.Reach {
 	reach := &history.Reach{Nodes: a.Nodes, Memory: a.Kind == faultspec.Memory}
 	process, killsProcess := faultspec.GetProcess(a.Params[faultspec.ParamProcess])
 	switch {
@@ -39,7 +38,7 @@ func reachOf(a faultspec.Active, targets []provider.Node) *history.Reach {
 		if process.Pod != "" {
 			reach.Pods = []string{"kube-system/component=" + process.Pod}
 		}
-	case slices.ContainsFunc(targets, cluster.IsControlPlane):
+	case slices.ContainsFunc(targets, cluster.Node.IsControlPlane):
 		reach.Nodes = nil
 	}
 	return reach

@@ -5,6 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/faultspec"
 	"github.com/kluster-project/kluster/internal/spec/history"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -31,7 +32,7 @@ func TestReachOfAFault(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			target := provider.Node{Labels: map[string]string{nodespec.LabelRole: string(tc.role)}}
-			got := reachOf(faultspec.Active{Nodes: own, Params: tc.params}, []provider.Node{target})
+			got := reachOf(faultspec.Active{Nodes: own, Params: tc.params}, []cluster.Node{{Node: target}})
 			if diff := cmp.Diff(&tc.want, got); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}

@@ -16,10 +16,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/spec/faultspec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // podSides holds the pods of a fault when it starts.
@@ -33,12 +31,11 @@ func (p *podSides) targetNodes() []string {
 	return xslices.Filter(slices.Sorted(maps.Keys(p.byNode)), func(node string) bool { return len(p.byNode[node].Targets.Addrs) > 0 })
 }
 
-func findPods(ctx context.Context, env *cluster.Env, name string, params map[string]string) (*podSides, error) {
-	client, _, err := apiaccess.Clients(ctx, env, name)
-	if err != nil {
+func findPods(ctx context.Context, c *cluster.Cluster, params map[string]string) (*podSides, error) {
+	if err := c.Connect(ctx); err != nil {
 		return nil, err
 	}
-	return sidesOf(ctx, client, params)
+	return sidesOf(ctx, c.Client, params)
 }
 
 // sidesOf fails if either side is empty.
@@ -116,13 +113,13 @@ func (h *injection) inPods(ctx context.Context) error {
 // podTraffic returns the part of a request that is the same for all nodes.
 func (h *injection) podTraffic(ctx context.Context) (faultspec.PodTraffic, error) {
 	var traffic faultspec.PodTraffic
-	members, err := apiservers.Members(ctx, h.env.Provider, h.machines)
+	members, err := apiservers.Members(ctx, h.machines)
 	if err != nil {
 		return traffic, err
 	}
 	for _, m := range members {
 		traffic.Nodes = append(traffic.Nodes, m.Addrs...)
-		if cluster.IsControlPlane(m.Node) && faultspec.HasPeerAPI(h.Params) {
+		if m.IsControlPlane() && faultspec.HasPeerAPI(h.Params) {
 			traffic.APIServers = append(traffic.APIServers, m.Addrs...)
 		}
 	}
@@ -131,13 +128,13 @@ func (h *injection) podTraffic(ctx context.Context) (faultspec.PodTraffic, error
 	}
 	// On a shared network, a node may also send from an address that the engine assigned.
 	assigned := make([][]netip.Addr, len(h.machines))
-	err = inEach(ctx, h.env, h.machines, func(i int, n provider.Node) error { return runAgent(ctx, h.env, n, nil, &assigned[i], "addresses") })
+	err = inEach(ctx, h.env, h.machines, func(i int, n cluster.Node) error { return runAgent(ctx, n, nil, &assigned[i], "addresses") })
 	traffic.Nodes = append(traffic.Nodes, slices.Concat(assigned...)...)
 	return traffic, err
 }
 
 func (h *injection) ordersByTags(traffic faultspec.PodTraffic) []faultspec.Order {
-	return xslices.Map(xslices.Filter(h.machines, runsFaults), func(n provider.Node) faultspec.Order {
+	return xslices.Map(xslices.Filter(h.machines, runsFaults), func(n cluster.Node) faultspec.Order {
 		traffic.Local = new(h.pods.byNode[n.Name])
 		return faultspec.Order{Active: h.Active, Node: n.Name, Pods: new(traffic)}
 	})
@@ -146,7 +143,7 @@ func (h *injection) ordersByTags(traffic faultspec.PodTraffic) []faultspec.Order
 // ordersByAddress returns the requests for older node images.
 func (h *injection) ordersByAddress(traffic faultspec.PodTraffic) []faultspec.Order {
 	traffic.Peers = h.pods.all.Peers.Addrs
-	return xslices.Map(h.targets, func(n provider.Node) faultspec.Order {
+	return xslices.Map(h.targets, func(n cluster.Node) faultspec.Order {
 		traffic.Targets = h.pods.byNode[n.Name].Targets.Addrs
 		return faultspec.Order{Active: h.Active, Node: n.Name, Pods: new(traffic)}
 	})
@@ -170,7 +167,7 @@ func WarnUnaffected(env *cluster.Env, a faultspec.Active) {
 }
 
 // describe combines the nodes' records of one fault.
-func describe(records []faultspec.Order, machines []provider.Node) faultspec.Active {
+func describe(records []faultspec.Order, machines []cluster.Node) faultspec.Active {
 	a := records[0].Active
 	if records[0].Pods == nil {
 		return a
@@ -187,7 +184,7 @@ func describe(records []faultspec.Order, machines []provider.Node) faultspec.Act
 		record, found := xslices.Find(records, func(o faultspec.Order) bool { return o.Node == n.Name })
 		if found {
 			addPods(&a, n.Name, record.Pods.Local)
-		} else if !cluster.IsLoadBalancer(n) {
+		} else if !n.IsLoadBalancer() {
 			a.Unaffected = append(a.Unaffected, fmt.Sprintf("pods on %s (not running for the whole fault)", n.Name))
 		}
 	}

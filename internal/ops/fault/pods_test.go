@@ -10,6 +10,7 @@ import (
 	"k8s.io/client-go/kubernetes/fake"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/faultspec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -62,7 +63,7 @@ func TestDescribeNamesWhatAFaultMisses(t *testing.T) {
 	onHost, starting := podAt("agent", "op", "n1", "192.0.2.1"), podAt("op-2", "op", "n1", "")
 	onHost.Spec.HostNetwork = true
 	local := faultspec.SidesOf([]*corev1.Pod{onHost, starting, podAt("db", "db", "n1", "10.0.0.3")}, map[string]string{"pods": "ns/app=op"})
-	machines := []provider.Node{{Name: "n1"}, {Name: "n2"}}
+	machines := []cluster.Node{{Node: provider.Node{Name: "n1"}}, {Node: provider.Node{Name: "n2"}}}
 
 	a := describe([]faultspec.Order{{Node: "n1", Pods: &faultspec.PodTraffic{Local: &local}}}, machines)
 	const want = "[n1] [ns/op-2] [ns/db] [pod ns/agent (host network) pods on n2 (not running for the whole fault)]"

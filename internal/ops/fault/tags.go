@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/faultspec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 var errNoTags = errors.New("the node image is too old to tag packets")
@@ -16,8 +16,8 @@ var errNoTags = errors.New("the node image is too old to tag packets")
 // usedTags returns the tags that faults use on any node.
 func (h *injection) usedTags(ctx context.Context) (uint8, error) {
 	byNode := make([]uint8, len(h.machines))
-	err := inEach(ctx, h.env, h.machines, func(i int, n provider.Node) error {
-		err := runAgent(ctx, h.env, n, nil, &byNode[i], "tags")
+	err := inEach(ctx, h.env, h.machines, func(i int, n cluster.Node) error {
+		err := runAgent(ctx, n, nil, &byNode[i], "tags")
 		if err != nil && strings.Contains(err.Error(), "usage: kluster-node fault") {
 			return errNoTags
 		}

@@ -32,34 +32,34 @@ func UndoTimeout(kind faultspec.Kind) time.Duration {
 
 // undoInNodes asks every running node to undo the fault.
 func undoInNodes(ctx context.Context, env *cluster.Env, a faultspec.Active) error {
-	nodes, err := cluster.Machines(ctx, env.Provider, a.Cluster)
+	nodes, err := cluster.Machines(ctx, env, a.Cluster)
 	if err != nil {
 		return err
 	}
-	return inEach(ctx, env, nodes, func(_ int, n provider.Node) error { return undoIn(ctx, env, n, a) })
+	return inEach(ctx, env, nodes, func(_ int, n cluster.Node) error { return undoIn(ctx, n, a) })
 }
 
 // undoIn undoes a fault in one node and waits for the undo to finish.
-func undoIn(ctx context.Context, env *cluster.Env, n provider.Node, a faultspec.Active) error {
+func undoIn(ctx context.Context, n cluster.Node, a faultspec.Active) error {
 	if faultspec.UndoesSlowly(a.Kind) && slices.Contains(a.Nodes, n.Name) {
-		err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"systemctl", "start", "--no-block", faultspec.UndoUnit(a.ID) + ".service"}})
+		err := n.Exec(ctx, provider.Command{Args: []string{"systemctl", "start", "--no-block", faultspec.UndoUnit(a.ID) + ".service"}})
 		if err == nil {
-			return awaitUndoIn(ctx, env, n, a)
+			return awaitUndoIn(ctx, n, a)
 		}
 		if _, noUnit := errors.AsType[*provider.ExecError](err); !noUnit {
 			return err
 		}
 		// The systemd unit does not exist, so the fault is not set up yet or is already undone.
 	}
-	return runAgent(ctx, env, n, nil, nil, "undo", a.ID)
+	return runAgent(ctx, n, nil, nil, "undo", a.ID)
 }
 
 // awaitUndoIn waits until the node's systemd unit has undone the fault.
-func awaitUndoIn(ctx context.Context, env *cluster.Env, n provider.Node, a faultspec.Active) error {
+func awaitUndoIn(ctx context.Context, n cluster.Node, a faultspec.Active) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, slowUndoTimeout, fmt.Errorf("timed out after %v", slowUndoTimeout))
 	defer cancel()
 	for {
-		found, err := faultsOf(ctx, env, n)
+		found, err := faultsOf(ctx, n)
 		if err == nil && !slices.ContainsFunc(found, isRecordOf(a.ID)) {
 			return nil
 		}

@@ -19,7 +19,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -44,18 +43,18 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 	if err := change.Recover(ctx, env, changespec.Port, name); err != nil {
 		return nil, err
 	}
-	machines, err := cluster.Existing(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
-	a, err := newPortAddition(ctx, env, machines)
+	a, err := newPortAddition(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	timeout := portTimeout * time.Duration(len(ports))
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("timed out after %v", timeout))
 	defer cancel()
-	if added, ports, err = a.splitExisting(ctx, machines, ports); err != nil {
+	if added, ports, err = a.splitExisting(ctx, ports); err != nil {
 		return nil, err
 	}
 	mappings := a.withAddresses(ports)
@@ -65,7 +64,7 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 	if err := hostcheck.BalancerPorts(ctx, mappings); err != nil {
 		return nil, err
 	}
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, changespec.Port, name, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, changespec.Port, name, c.Machines)
 	if err != nil {
 		return nil, err
 	}
@@ -88,13 +87,13 @@ func Add(ctx context.Context, env *cluster.Env, name string, ports []clusterconf
 	for _, note := range hostcheck.Exposed(clusterconfig.Networking{LoadBalancerPorts: mappings}) {
 		env.Reporter.Note("%s", note)
 	}
-	findServices(ctx, env, name, added)
+	findServices(ctx, c, added)
 	return added, nil
 }
 
 // clearPorts removes the containers left behind by a process that was killed during Add.
 func clearPorts(ctx context.Context, env *cluster.Env, name string) error {
-	nodes, err := env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.PortLabel: ""})
+	nodes, err := env.Select(ctx, provider.Selector{nodespec.LabelCluster: name, cluster.PortLabel: ""})
 	for _, n := range nodes {
 		if n.State == provider.StateCreated {
 			err = errors.Join(err, removePort(ctx, env, name, n.Name))
@@ -108,34 +107,33 @@ func removePort(ctx context.Context, env *cluster.Env, name, machine string) err
 }
 
 type portAddition struct {
-	env      *cluster.Env
-	template provider.Node // a running control plane, used as a template
+	*cluster.Cluster
+	template cluster.Node // a running control plane, used as a template
 	nodeConf nodespec.Node
 	network  string
 	labels   map[string]string
 }
 
 // newPortAddition checks that ports can be added to the cluster.
-func newPortAddition(ctx context.Context, env *cluster.Env, machines []provider.Node) (*portAddition, error) {
-	clusterName := machines[0].Labels[nodespec.LabelCluster]
-	created, err := clusterstate.IsMade(ctx, env.Provider, machines)
+func newPortAddition(ctx context.Context, c *cluster.Cluster) (*portAddition, error) {
+	created, err := clusterstate.IsMade(ctx, c.Provider, c.Machines)
 	if err != nil {
 		return nil, err
 	}
 	if !created {
-		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", clusterName), "wait for kluster create to finish, or delete the cluster")
+		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q has not been fully created", c.Name), "wait for kluster create to finish, or delete the cluster")
 	}
-	i := slices.IndexFunc(machines, servesAPI)
+	i := slices.IndexFunc(c.Machines, servesAPI)
 	if i < 0 {
-		return nil, cluster.PreconditionError(apiservers.ErrNoAPI, "start the cluster first: kluster start %s", clusterName)
+		return nil, cluster.PreconditionError(apiservers.ErrNoAPI, "start the cluster first: kluster start %s", c.Name)
 	}
-	a := &portAddition{env: env, template: machines[i], network: cluster.NetworkOf(machines), labels: cluster.LabelsOfCreate(machines[i])}
+	a := &portAddition{Cluster: c, template: c.Machines[i], network: cluster.NetworkOf(c.Machines), labels: cluster.LabelsOfCreate(c.Machines[i])}
 	a.labels[nodespec.LabelRole] = string(nodespec.RolePort)
-	if a.nodeConf, err = cluster.NodeConf(ctx, env.Provider, a.template); err != nil {
+	if a.nodeConf, err = a.template.Config(ctx); err != nil {
 		return nil, err
 	}
 	if len(a.nodeConf.BalancerAddrs) == 0 {
-		return nil, &cluster.InputError{Err: fmt.Errorf("cannot forward ports to cluster %q: its Services have no load balancer addresses (networking.loadBalancer is none)", clusterName)}
+		return nil, &cluster.InputError{Err: fmt.Errorf("cannot forward ports to cluster %q: its Services have no load balancer addresses (networking.loadBalancer is none)", c.Name)}
 	}
 	return a, nil
 }
@@ -163,10 +161,10 @@ func (a *portAddition) withAddresses(ports []clusterconfig.ServicePort) []cluste
 func (a *portAddition) add(ctx context.Context, p clusterconfig.ServicePort) (added []Info, err error) {
 	name := a.labels[nodespec.LabelCluster]
 	labels := maps.Clone(a.labels)
-	if labels[nodespec.LabelNode], err = portName(ctx, a.env, name); err != nil {
+	if labels[nodespec.LabelNode], err = portName(ctx, a.Env, name); err != nil {
 		return nil, err
 	}
-	step := a.env.Reporter.Step(fmt.Sprintf("Forwarding to Service port %d", p.ContainerPort), 0)
+	step := a.Reporter.Step(fmt.Sprintf("Forwarding to Service port %d", p.ContainerPort), 0)
 	defer func() { step.End(err) }()
 	if p.Service.Name != "" {
 		labels[serviceLabel] = p.Service.String()
@@ -178,38 +176,38 @@ func (a *portAddition) add(ctx context.Context, p clusterconfig.ServicePort) (ad
 	cfg := loadbalancer.Config{IPv6: a.hasFamily(netip.Addr.Is6), Services: []loadbalancer.Service{{
 		Listen: nodespec.FirstServicePort, Port: p.ContainerPort, Addrs: addrs,
 	}}}
-	var node provider.Node
-	undo := func(ctx context.Context) error { return removePort(ctx, a.env, name, labels[nodespec.LabelNode]) }
+	var node cluster.Node
+	undo := func(ctx context.Context) error { return removePort(ctx, a.Env, name, labels[nodespec.LabelNode]) }
 	err = hostcheck.OnFreePorts(ctx, p.HostPort == 0, undo, func(ctx context.Context) error {
-		ports, err := hostcheck.HostPorts(ctx, a.env.Provider, []clusterconfig.PortMapping{p.PortMapping})
+		ports, err := hostcheck.HostPorts(ctx, a.Provider, []clusterconfig.PortMapping{p.PortMapping})
 		if err != nil {
 			return err
 		}
 		ports[0].NodePort = nodespec.FirstServicePort
-		if node, err = a.env.Provider.CreateNode(ctx, apiservers.BalancerSpec(labels, a.network, a.template.Image, ports)); err != nil {
+		if node, err = a.CreateNode(ctx, apiservers.BalancerSpec(labels, a.network, a.template.Image, ports)); err != nil {
 			return err
 		}
 		files, err := apiservers.BalancerFiles(node, cfg)
 		if err != nil {
 			return err
 		}
-		if err := innode.PutFiles(ctx, a.env.Provider, node, files...); err != nil {
+		if err := node.PutFiles(ctx, files...); err != nil {
 			return err
 		}
-		return a.env.Provider.StartNode(ctx, node.ID)
+		return a.Provider.StartNode(ctx, node.ID)
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := awaitPort(ctx, a.env, node); err != nil {
+	if err := awaitPort(ctx, node); err != nil {
 		return nil, err
 	}
-	return portsOf(ctx, a.env, node)
+	return portsOf(ctx, node)
 }
 
 // portName returns an unused name for a port container. The caller must hold the cluster lock.
 func portName(ctx context.Context, env *cluster.Env, clusterName string) (string, error) {
-	nodes, err := cluster.PortMachines(ctx, env.Provider, clusterName)
+	nodes, err := cluster.PortMachines(ctx, env, clusterName)
 	names := cluster.NodeNames(nodes)
 	for i := 1; ; i++ {
 		if name := fmt.Sprintf("%s-port-%d", clusterName, i); !slices.Contains(names, name) {
@@ -219,9 +217,9 @@ func portName(ctx context.Context, env *cluster.Env, clusterName string) (string
 }
 
 // awaitPort waits until haproxy is listening.
-func awaitPort(ctx context.Context, env *cluster.Env, n provider.Node) error {
+func awaitPort(ctx context.Context, n cluster.Node) error {
 	connect := provider.Command{Args: []string{"bash", "-c", fmt.Sprintf("</dev/tcp/127.0.0.1/%d", nodespec.FirstServicePort)}}
-	connects := func(ctx context.Context) error { return env.Provider.Exec(ctx, n.ID, connect) }
+	connects := func(ctx context.Context) error { return n.Exec(ctx, connect) }
 	if err := wait.Until(ctx, wait.Steady(portPoll), connects); err != nil {
 		return fmt.Errorf("waiting for %s: %w: %w", n.Name, context.Cause(ctx), err)
 	}
@@ -232,11 +230,11 @@ func awaitPort(ctx context.Context, env *cluster.Env, n provider.Node) error {
 // matches every address. Ports published at cluster creation cannot be removed. If any such port is
 // requested, Remove fails without removing anything.
 func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.AddrPort) ([]string, error) {
-	machines, err := cluster.Existing(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
-	have, err := configured(ctx, env, name, machines)
+	have, err := configured(ctx, env, name, c.Machines)
 	if err != nil {
 		return nil, err
 	}
@@ -244,7 +242,7 @@ func Remove(ctx context.Context, env *cluster.Env, name string, ports []netip.Ad
 	if err != nil {
 		return nil, err
 	}
-	ctx, unlock, err := clusterlock.Acquire(ctx, env, changespec.Port, name, machines)
+	ctx, unlock, err := clusterlock.Acquire(ctx, env, changespec.Port, name, c.Machines)
 	if err != nil {
 		return nil, err
 	}

@@ -10,16 +10,14 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
-	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // splitExisting separates the ports that the cluster already forwards as requested from the new ones. It fails
 // if the cluster uses one of the host ports for something else.
 func (a *portAddition) splitExisting(
-	ctx context.Context, machines []provider.Node, ports []clusterconfig.ServicePort,
+	ctx context.Context, ports []clusterconfig.ServicePort,
 ) (existing []Info, missing []clusterconfig.ServicePort, err error) {
-	have, err := configured(ctx, a.env, a.labels[nodespec.LabelCluster], machines)
+	have, err := configured(ctx, a.Env, a.Name, a.Machines)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -37,7 +35,7 @@ func (a *portAddition) splitExisting(
 		if holder.Address != mapping.ListenAddress || holder.Port != mapping.ContainerPort || !slices.Equal(holder.addrs, addrs) {
 			return nil, nil, heldError(holder)
 		}
-		a.env.Reporter.Note("%s already forwards to Service port %d", holder.Name(), holder.Port)
+		a.Reporter.Note("%s already forwards to Service port %d", holder.Name(), holder.Port)
 		existing = append(existing, holder)
 	}
 	return existing, missing, nil
@@ -54,7 +52,7 @@ func (a *portAddition) targetOf(ctx context.Context, p clusterconfig.ServicePort
 	if p.Service.Name == "" {
 		return hostcheck.FirstAddrs(a.nodeConf.BalancerAddrs), nil
 	}
-	return serviceAddrs(ctx, a.env, a.labels[nodespec.LabelCluster], p)
+	return serviceAddrs(ctx, a.Cluster, p)
 }
 
 func heldError(holder Info) error {

@@ -14,7 +14,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -39,13 +38,13 @@ func (p Info) Name() string { return net.JoinHostPort(p.Address, strconv.Itoa(p.
 
 // List returns the host ports that forward to a cluster's Services.
 func List(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
-	machines, err := cluster.Existing(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
-	ports, err := configured(ctx, env, name, machines)
-	if len(ports) > 0 && slices.ContainsFunc(machines, servesAPI) {
-		findServices(ctx, env, name, ports)
+	ports, err := configured(ctx, env, name, c.Machines)
+	if len(ports) > 0 && slices.ContainsFunc(c.Machines, servesAPI) {
+		findServices(ctx, c, ports)
 	}
 	return ports, err
 }
@@ -55,22 +54,22 @@ func Added(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
 	return configured(ctx, env, name, nil)
 }
 
-func servesAPI(n provider.Node) bool {
-	return cluster.IsControlPlane(n) && n.State == provider.StateRunning
+func servesAPI(n cluster.Node) bool {
+	return n.IsControlPlane() && n.State == provider.StateRunning
 }
 
 // configured returns a cluster's forwarded host ports without contacting the API server.
-func configured(ctx context.Context, env *cluster.Env, name string, machines []provider.Node) ([]Info, error) {
-	added, err := cluster.PortMachines(ctx, env.Provider, name)
+func configured(ctx context.Context, env *cluster.Env, name string, machines []cluster.Node) ([]Info, error) {
+	added, err := cluster.PortMachines(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
 	var all []Info
 	for _, n := range slices.Concat(apiservers.Balancers(machines), added) {
-		if cluster.IsPort(n) && n.State == provider.StateCreated { // left by a killed Add, perhaps without its files
+		if n.IsPort() && n.State == provider.StateCreated { // left by a killed Add, perhaps without its files
 			continue
 		}
-		found, err := portsOf(ctx, env, n)
+		found, err := portsOf(ctx, n)
 		if err != nil {
 			return nil, err
 		}
@@ -81,8 +80,8 @@ func configured(ctx context.Context, env *cluster.Env, name string, machines []p
 }
 
 // portsOf returns the ports that one container forwards.
-func portsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]Info, error) {
-	text, err := innode.ReadFile(ctx, env.Provider, n.ID, apiservers.BalancerKind(n).File)
+func portsOf(ctx context.Context, n cluster.Node) ([]Info, error) {
+	text, err := n.ReadFile(ctx, apiservers.BalancerKind(n).File)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +91,7 @@ func portsOf(ctx context.Context, env *cluster.Env, n provider.Node) ([]Info, er
 			if p.NodePort == s.Listen {
 				found = append(found, Info{
 					Address: p.HostAddr.String(), HostPort: p.HostPort, Port: s.Port, Service: n.Labels[serviceLabel],
-					Removable: cluster.IsPort(n), container: n.Name, addrs: s.Addrs,
+					Removable: n.IsPort(), container: n.Name, addrs: s.Addrs,
 				})
 			}
 		}

@@ -113,7 +113,7 @@ func TestAddAndRemovePorts(t *testing.T) {
 	want := Info{Address: "127.0.0.1", HostPort: port, Port: 443, Removable: true}
 	l.wantPorts(t, published, want, added[1])
 
-	info, err := clusterstate.Inspect(t.Context(), l.env.Provider, "c")
+	info, err := clusterstate.Inspect(t.Context(), l.env, "c")
 	if err != nil || len(info.Nodes) != 2 || info.State != "running" {
 		t.Errorf("%v, %v: what leads ports to a cluster is none of its machines", info, err)
 	}

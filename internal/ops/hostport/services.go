@@ -15,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
@@ -38,12 +37,11 @@ type service struct {
 }
 
 // listServices returns a cluster's LoadBalancer Services.
-func listServices(ctx context.Context, env *cluster.Env, name string) ([]service, error) {
-	client, _, err := apiaccess.Clients(ctx, env, name)
-	if err != nil {
+func listServices(ctx context.Context, c *cluster.Cluster) ([]service, error) {
+	if err := c.Connect(ctx); err != nil {
 		return nil, err
 	}
-	list, err := client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	list, err := c.Client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("listing Services: %w", err)
 	}
@@ -71,9 +69,9 @@ func listServices(ctx context.Context, env *cluster.Env, name string) ([]service
 // serviceAddrs returns the load balancer addresses of the Service named in p. It waits until the
 // addresses are assigned, because MetalLB is installed only after the first LoadBalancer Service is
 // created.
-func serviceAddrs(ctx context.Context, env *cluster.Env, name string, p clusterconfig.ServicePort) ([]netip.Addr, error) {
+func serviceAddrs(ctx context.Context, c *cluster.Cluster, p clusterconfig.ServicePort) ([]netip.Addr, error) {
 	for {
-		all, err := listServices(ctx, env, name)
+		all, err := listServices(ctx, c)
 		if err != nil {
 			return nil, err
 		}
@@ -106,10 +104,10 @@ func names(services []service) string {
 // findServices fills in the Service field of each port, and warns about ports that probably do not
 // reach the intended Service. It does nothing if the API server does not respond, because ports can
 // be managed without the API.
-func findServices(ctx context.Context, env *cluster.Env, name string, ports []Info) {
+func findServices(ctx context.Context, c *cluster.Cluster, ports []Info) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	all, err := listServices(ctx, env, name)
+	all, err := listServices(ctx, c)
 	if err != nil {
 		return
 	}
@@ -117,7 +115,7 @@ func findServices(ctx context.Context, env *cluster.Env, name string, ports []In
 		candidates := slices.DeleteFunc(slices.Clone(all), func(s service) bool { return !slices.Contains(s.ports, p.Port) })
 		ports[i].Service = receiver(p.addrs, candidates)
 		if text := warning(ports[i], p.Service, candidates); text != "" {
-			env.Reporter.Note("WARNING: %s", text)
+			c.Reporter.Note("WARNING: %s", text)
 		}
 	}
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -69,7 +68,7 @@ func TestPortToNamedService(t *testing.T) {
 	if err != nil || added[0].Service != "default/web2" || printed.text != "" {
 		t.Fatalf("got %+v, %v, printed %q", added, err, printed.text)
 	}
-	config, err := innode.ReadFile(t.Context(), l.env.Provider, "c-port-1", nodespec.LoadBalancerConfig)
+	config, err := l.ReadFile("c-port-1", nodespec.LoadBalancerConfig)
 	if text := string(config); err != nil || !strings.Contains(text, "172.28.0.129:80") || strings.Contains(text, "172.28.0.128") {
 		t.Errorf("haproxy must forward only to web2: %v\n%s", err, text)
 	}

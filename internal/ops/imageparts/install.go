@@ -9,12 +9,11 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Target is a node that Install copies image layers into.
 type Target struct {
-	Node provider.Node
+	Node cluster.Node
 	// Volumes lists directories in the node that Install replaces with symlinks into a volume.
 	Volumes []string
 	// Installed describes the software that the node will have after Install.
@@ -31,8 +30,8 @@ func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeima
 // Unpack copies image layers into nodes; call Replace to start using their binaries. Unlike
 // Install, Unpack also copies layers that the node's image already has, because the node's original
 // binaries may have been replaced.
-func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...provider.Node) error {
-	to := xslices.Map(nodes, func(n provider.Node) Target { return Target{Node: n} })
+func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...cluster.Node) error {
+	to := xslices.Map(nodes, func(n cluster.Node) Target { return Target{Node: n} })
 	return send(ctx, env, title, source{parts.Layers, parts.Read}, to, (*node).skip, (*node).skip)
 }
 

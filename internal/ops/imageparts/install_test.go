@@ -36,7 +36,7 @@ const (
 type lab struct {
 	*providertest.Provider
 	env   *cluster.Env
-	node  provider.Node
+	node  cluster.Node
 	root  string
 	parts *nodeimages.Parts
 	// unpacked counts the layers sent to the node. The optional broken hook is called before each
@@ -64,7 +64,7 @@ func newLab(t *testing.T) *lab {
 		t.Fatal(err)
 	}
 	var err error
-	if l.node, err = l.CreateNode(t.Context(), provider.NodeSpec{Name: "a", Image: clustertest.Image}); err == nil {
+	if l.node, err = clustertest.Env(t, l).CreateNode(t.Context(), provider.NodeSpec{Name: "a", Image: clustertest.Image}); err == nil {
 		err = l.StartNode(t.Context(), l.node.ID)
 	}
 	if err != nil {
@@ -182,7 +182,7 @@ func TestNodeGetsMissingLayers(t *testing.T) {
 	if err := os.MkdirAll(l.root+"/var/lib/containers/empty", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	had, err := Manifest(t.Context(), l.env, l.node)
+	had, err := Manifest(t.Context(), l.node)
 	if err != nil || !slices.Equal(had.Runtimes, []string{"containerd"}) {
 		t.Errorf("%+v, %v", had, err)
 	}
@@ -190,7 +190,7 @@ func TestNodeGetsMissingLayers(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.check(t, after)
-	if now, err := Manifest(t.Context(), l.env, l.node); err != nil || cmp.Diff(l.parts.Manifest, now) != "" {
+	if now, err := Manifest(t.Context(), l.node); err != nil || cmp.Diff(l.parts.Manifest, now) != "" {
 		t.Errorf("%+v, %v", now, err)
 	}
 	if at, err := filepath.EvalSymlinks(l.root + "/var/lib/containers"); err != nil || !strings.HasPrefix(at, l.root+volumesDir) {
@@ -220,22 +220,22 @@ func TestBinariesAreReplacedAndRestored(t *testing.T) {
 		}
 	}
 	for range 2 { // the second call simulates a retry after kluster was killed
-		if err := Replace(t.Context(), l.env, l.node, l.parts); err != nil {
+		if err := Replace(t.Context(), l.node, l.parts); err != nil {
 			t.Fatal(err)
 		}
 		finds("another")
 	}
 	for range 2 {
-		if err := Restore(t.Context(), l.env, l.node); err != nil {
+		if err := Restore(t.Context(), l.node); err != nil {
 			t.Fatal(err)
 		}
 		finds("the node's own")
 	}
-	if err := errors.Join(Replace(t.Context(), l.env, l.node, l.parts), Keep(t.Context(), l.env, l.node, l.parts.Manifest), Restore(t.Context(), l.env, l.node)); err != nil {
+	if err := errors.Join(Replace(t.Context(), l.node, l.parts), Keep(t.Context(), l.node, l.parts.Manifest), Restore(t.Context(), l.node)); err != nil {
 		t.Error(err)
 	}
 	finds("another")
-	if now, err := Manifest(t.Context(), l.env, l.node); err != nil || cmp.Diff(l.parts.Manifest, now) != "" {
+	if now, err := Manifest(t.Context(), l.node); err != nil || cmp.Diff(l.parts.Manifest, now) != "" {
 		t.Errorf("%+v, %v", now, err)
 	}
 }

@@ -8,19 +8,18 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
 // Manifest describes the software currently installed in a node. The node need not be running.
-func Manifest(ctx context.Context, env *cluster.Env, n provider.Node) (nodespec.Manifest, error) {
+func Manifest(ctx context.Context, n cluster.Node) (nodespec.Manifest, error) {
 	own, err := nodeimages.ManifestOf(provider.Image{Labels: n.Labels})
 	if err != nil {
 		return own, fmt.Errorf("image %q: %w", n.Image, err)
 	}
-	now, err := cluster.InstalledManifest(ctx, env.Provider, n)
+	now, err := n.InstalledManifest(ctx)
 	if errors.Is(err, provider.ErrNotFound) {
 		return own, nil
 	}
@@ -40,6 +39,6 @@ func With(installed, from nodespec.Manifest, match func(component string) bool) 
 	return installed
 }
 
-func writeManifest(ctx context.Context, env *cluster.Env, n provider.Node, installed nodespec.Manifest) error {
-	return innode.PutFiles(ctx, env.Provider, n, nodespec.File{Path: nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(installed)})
+func writeManifest(ctx context.Context, n cluster.Node, installed nodespec.Manifest) error {
+	return n.PutFiles(ctx, nodespec.File{Path: nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(installed)})
 }

@@ -13,7 +13,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -101,7 +100,7 @@ func (n *node) activate(ctx context.Context) error {
 			return err
 		}
 	}
-	return writeManifest(ctx, n.env, n.Node, n.Installed)
+	return writeManifest(ctx, n.Node, n.Installed)
 }
 
 func (n *node) run(ctx context.Context, script string, args ...string) error {
@@ -110,8 +109,8 @@ func (n *node) run(ctx context.Context, script string, args ...string) error {
 
 // exec runs a script. If the script fails, the error includes its output but not the script text.
 func (n *node) exec(ctx context.Context, cmd provider.Command, script string, args ...string) error {
-	cmd.Args = append([]string{"sh", "-c", innode.SetUmask + script, "sh"}, args...)
-	err := n.env.Provider.Exec(ctx, n.Node.ID, cmd)
+	cmd.Args = append([]string{"sh", "-c", cluster.SetUmask + script, "sh"}, args...)
+	err := n.Node.Exec(ctx, cmd)
 	if failed, ok := errors.AsType[*provider.ExecError](err); ok {
 		return fmt.Errorf("exit status %d: %s", failed.Code, strings.TrimSpace(failed.Output))
 	}

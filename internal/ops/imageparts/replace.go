@@ -8,7 +8,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // beforeDir holds a backup of the symlinks that [Replace] overwrote, until [Keep] or [Restore].
@@ -23,8 +22,8 @@ var (
 
 // Replace points a node's symlinks at the unpacked binaries, replacing the current binaries of the
 // same names. Running processes are not affected.
-func Replace(ctx context.Context, env *cluster.Env, n provider.Node, parts *nodeimages.Parts) error {
-	return nodeOf(env, n).replace(ctx, beforeDir, parts)
+func Replace(ctx context.Context, n cluster.Node, parts *nodeimages.Parts) error {
+	return nodeOf(n).replace(ctx, beforeDir, parts)
 }
 
 func (n *node) replace(ctx context.Context, backup string, parts *nodeimages.Parts) error {
@@ -32,16 +31,16 @@ func (n *node) replace(ctx context.Context, backup string, parts *nodeimages.Par
 }
 
 // Restore undoes Replace. It works even if the process that called Replace was killed.
-func Restore(ctx context.Context, env *cluster.Env, n provider.Node) error {
-	return nodeOf(env, n).run(ctx, restoreScript, beforeDir)
+func Restore(ctx context.Context, n cluster.Node) error {
+	return nodeOf(n).run(ctx, restoreScript, beforeDir)
 }
 
 // Keep makes the changes of Replace permanent and updates the node's list of installed software.
-func Keep(ctx context.Context, env *cluster.Env, n provider.Node, installed nodespec.Manifest) error {
-	if err := nodeOf(env, n).run(ctx, `rm -rf "$1"`, beforeDir); err != nil {
+func Keep(ctx context.Context, n cluster.Node, installed nodespec.Manifest) error {
+	if err := nodeOf(n).run(ctx, `rm -rf "$1"`, beforeDir); err != nil {
 		return err
 	}
-	return writeManifest(ctx, env, n, installed)
+	return writeManifest(ctx, n, installed)
 }
 
-func nodeOf(env *cluster.Env, n provider.Node) *node { return &node{Target: Target{Node: n}, env: env} }
+func nodeOf(n cluster.Node) *node { return &node{Target: Target{Node: n}, env: n.Env} }

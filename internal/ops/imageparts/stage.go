@@ -7,7 +7,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
-	"github.com/kluster-project/kluster/provider"
 )
 
 const stagedLayer = "staged"
@@ -22,7 +21,7 @@ type File struct {
 }
 
 // Stage copies executables into StagedDir, which must not exist. The caller removes the directory.
-func Stage(ctx context.Context, env *cluster.Env, title string, n provider.Node, files ...File) error {
+func Stage(ctx context.Context, title string, n cluster.Node, files ...File) error {
 	layer := nodeimages.Layer{DiffID: stagedLayer}
 	for _, f := range files {
 		layer.Size += f.Content.Size()
@@ -33,7 +32,7 @@ func Stage(ctx context.Context, env *cluster.Env, title string, n provider.Node,
 		go func() { w.CloseWithError(archive(w, files)) }()
 		return put(ctx, layer, r)
 	}
-	return send(ctx, env, title, source{[]nodeimages.Layer{layer}, read}, []Target{{Node: n}}, (*node).skip, (*node).skip)
+	return send(ctx, n.Env, title, source{[]nodeimages.Layer{layer}, read}, []Target{{Node: n}}, (*node).skip, (*node).skip)
 }
 
 func archive(to io.Writer, files []File) error {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -14,20 +13,20 @@ import (
 
 // Switch is like Replace for a runtime swap, and also replaces the node's manifest. Until Commit, the node's
 // agent undoes both when it boots or restores its runtime.
-func Switch(ctx context.Context, env *cluster.Env, n provider.Node, parts *nodeimages.Parts, was, now nodespec.Manifest) error {
-	if err := nodeOf(env, n).replace(ctx, nodespec.BeforeSwapDir, parts); err != nil {
+func Switch(ctx context.Context, n cluster.Node, parts *nodeimages.Parts, was, now nodespec.Manifest) error {
+	if err := nodeOf(n).replace(ctx, nodespec.BeforeSwapDir, parts); err != nil {
 		return err
 	}
 	backup := nodespec.File{Path: nodespec.BeforeSwapDir + nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(was)}
-	if err := innode.PutFiles(ctx, env.Provider, n, backup); err != nil {
+	if err := n.PutFiles(ctx, backup); err != nil {
 		return err
 	}
-	return writeManifest(ctx, env, n, now)
+	return writeManifest(ctx, n, now)
 }
 
 // IsSwitching reports whether a node is between Switch and Commit.
-func IsSwitching(ctx context.Context, env *cluster.Env, n provider.Node) (bool, error) {
-	err := env.Provider.Stat(ctx, n.ID, nodespec.BeforeSwapDir)
+func IsSwitching(ctx context.Context, n cluster.Node) (bool, error) {
+	err := n.Env.Provider.Stat(ctx, n.ID, nodespec.BeforeSwapDir)
 	if errors.Is(err, provider.ErrNotFound) {
 		return false, nil
 	}
@@ -35,7 +34,7 @@ func IsSwitching(ctx context.Context, env *cluster.Env, n provider.Node) (bool, 
 }
 
 // Commit makes Switch permanent.
-func Commit(ctx context.Context, env *cluster.Env, n provider.Node) error {
+func Commit(ctx context.Context, n cluster.Node) error {
 	// The rename is atomic, so that the agent never restores a part of the files.
-	return nodeOf(env, n).run(ctx, `rm -rf "$1.done" && mv -T "$1" "$1.done" && rm -rf "$1.done"`, nodespec.BeforeSwapDir)
+	return nodeOf(n).run(ctx, `rm -rf "$1.done" && mv -T "$1" "$1.done" && rm -rf "$1.done"`, nodespec.BeforeSwapDir)
 }

@@ -110,7 +110,7 @@ func TestCrashesOfStopAndStart(t *testing.T) {
 					Engine: l.Fake, Env: l.Env, Run: life(l.Env, verb, tt.nodes...), Delete: deletion(t, l.Env),
 					Others: map[string]clustertest.Command{"stop": life(l.Env, Stop), "start": life(l.Env, Start)},
 					Done: func() {
-						if info, err := clusterstate.Inspect(t.Context(), l.Env.Provider, "c"); err != nil || info.State != tt.want {
+						if info, err := clusterstate.Inspect(t.Context(), l.Env, "c"); err != nil || info.State != tt.want {
 							t.Errorf("the cluster is %s: %v", info.State, err)
 						}
 					},
@@ -162,8 +162,8 @@ func TestStartOfANodeThatFinishesStoppingLater(t *testing.T) {
 func TestStartRunsNothingInANodeThatIsBooting(t *testing.T) {
 	p := clustertest.EngineWith(t, "not-booted")
 	clustertest.Running(t, p, "c")
-	n, err := cluster.Machine(t.Context(), clustertest.Env(t, p).Provider, "c", "c-worker-1")
-	if err != nil || clusterstate.IsShuttingDown(t.Context(), clustertest.Env(t, p).Provider, n) || slices.Contains(p.Calls(), "Exec c-worker-1") {
+	n, err := cluster.Machine(t.Context(), clustertest.Env(t, p), "c", "c-worker-1")
+	if err != nil || clusterstate.IsShuttingDown(t.Context(), n) || slices.Contains(p.Calls(), "Exec c-worker-1") {
 		t.Errorf("calls %q: %v", p.Calls(), err)
 	}
 }

@@ -8,13 +8,12 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/faultrecord"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // endFaults reverts the injected faults on the selected machines early. Otherwise their scheduled
 // revert might restart a machine that the user has just stopped.
 func (l *operation) endFaults(ctx context.Context) error {
-	all, err := faultrecord.Guarded(ctx, l.env.Provider, l.opt.Cluster)
+	all, err := faultrecord.Guarded(ctx, l.env, l.opt.Cluster)
 	if err != nil {
 		return err
 	}
@@ -25,7 +24,7 @@ func (l *operation) endFaults(ctx context.Context) error {
 			continue
 		}
 		l.env.Reporter.Note("undoing fault %s first", g)
-		if err := faultrecord.Undo(ctx, l.env.Provider, g); err != nil {
+		if err := faultrecord.Undo(ctx, l.env, g); err != nil {
 			return fmt.Errorf("undoing fault %s: %w", g, err)
 		}
 		ended = true
@@ -39,12 +38,12 @@ func (l *operation) endFaults(ctx context.Context) error {
 // refresh rereads the state of all machines. A machine whose state has changed is treated as having
 // started or resumed at the given time.
 func (l *operation) refresh(ctx context.Context, since time.Time) error {
-	now, err := cluster.Existing(ctx, l.env.Provider, l.opt.Cluster)
-	if err != nil {
+	if err := l.cluster.Refresh(ctx); err != nil {
 		return err
 	}
+	now := l.cluster.Machines
 	for _, n := range l.machines {
-		i := slices.IndexFunc(now, func(other provider.Node) bool { return other.ID == n.ID })
+		i := slices.IndexFunc(now, func(other cluster.Node) bool { return other.ID == n.ID })
 		if i < 0 || now[i].State == n.State {
 			continue
 		}

@@ -85,7 +85,7 @@ func (r *Result) Changed() bool {
 
 // operation holds the state of one call to Run.
 type operation struct {
-	cluster  *change.Cluster
+	cluster  *change.Change
 	env      *cluster.Env
 	opt      Options
 	network  string     // name of the cluster's network
@@ -97,7 +97,7 @@ type operation struct {
 
 // machine is a node or load balancer container, with its progress during a call to Run.
 type machine struct {
-	provider.Node
+	cluster.Node
 	result NodeResult
 	began  time.Time
 	// since is when Run started or resumed the machine, or zero if it did neither.
@@ -134,7 +134,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 		Kind: changespec.Named(string(opt.Verb)), Cluster: opt.Cluster, Force: opt.Force,
 		Timeout: cmp.Or(opt.Timeout, workloadsTimeout),
 	}
-	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) (err error) {
+	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) (err error) {
 		if l, err = newOperation(ctx, c, opt); err != nil {
 			return err
 		}
@@ -161,7 +161,7 @@ func (l *operation) result() *Result {
 }
 
 // newOperation looks up the machines to act on.
-func newOperation(ctx context.Context, c *change.Cluster, opt Options) (l *operation, err error) {
+func newOperation(ctx context.Context, c *change.Change, opt Options) (l *operation, err error) {
 	l = &operation{cluster: c, env: c.Env, opt: opt, network: cluster.NetworkOf(c.Machines)}
 	for _, n := range c.Machines {
 		l.machines = append(l.machines, &machine{Node: n, result: NodeResult{
@@ -174,7 +174,7 @@ func newOperation(ctx context.Context, c *change.Cluster, opt Options) (l *opera
 	if len(opt.Nodes) > 0 {
 		return l, nil
 	}
-	ports, err := cluster.PortMachines(ctx, c.Provider, opt.Cluster)
+	ports, err := cluster.PortMachines(ctx, c.Env, opt.Cluster)
 	for _, n := range ports {
 		l.ports = append(l.ports, &machine{Node: n})
 	}
@@ -203,8 +203,8 @@ func namesOf(machines []*machine) []string {
 	return xslices.Map(machines, func(n *machine) string { return n.Name })
 }
 
-func nodesOf(machines []*machine) []provider.Node {
-	return xslices.Map(machines, func(n *machine) provider.Node { return n.Node })
+func nodesOf(machines []*machine) []cluster.Node {
+	return xslices.Map(machines, func(n *machine) cluster.Node { return n.Node })
 }
 
 func (l *operation) check(ctx context.Context) error {
@@ -219,7 +219,7 @@ func (l *operation) check(ctx context.Context) error {
 
 	var leaving []string
 	if len(l.opt.Nodes) > 0 { // the whole cluster may lose its quorum
-		leaving = namesOf(xslices.Filter(l.chosen, func(n *machine) bool { return cluster.IsControlPlane(n.Node) && isUp(n) }))
+		leaving = namesOf(xslices.Filter(l.chosen, func(n *machine) bool { return n.IsControlPlane() && isUp(n) }))
 	}
 	if err := l.cluster.Begin(ctx, leaving...); err != nil {
 		return fmt.Errorf("%w; nothing was changed", err)
@@ -239,14 +239,14 @@ func (l *operation) isRolling() bool {
 func (l *operation) checkMachine(n *machine) error {
 	switch {
 	case l.opt.Verb == Pause:
-		return cluster.Unpausable(l.env.Provider, n.Node)
+		return n.Unpausable()
 	case l.cluster.Kind.Nodes != changespec.Keeps && n.Service != "" && len(l.opt.Nodes) > 0:
 		return cluster.ServiceError(n.Node)
 	case l.opt.Verb == Stop, l.opt.Verb == Restart:
-		return cluster.Unstoppable(l.env.Provider, n.Node)
+		return n.Unstoppable()
 	case l.opt.Verb != Reboot:
 		return nil
-	case cluster.IsLoadBalancer(n.Node):
+	case n.IsLoadBalancer():
 		return &cluster.InputError{Err: failure.With(fmt.Errorf("cannot reboot %s: the load balancer does not run systemd", n.Name),
 			failure.Hint("restart it instead: kluster node restart %s", n.Name))}
 	case n.State != provider.StateRunning && n.State != provider.StatePaused:

@@ -137,7 +137,7 @@ func (l *living) do(t *testing.T, opt Options) ([]string, error) {
 // states returns the name and state of every machine as one string.
 func (l *living) states(t *testing.T) string {
 	t.Helper()
-	infos, err := cluster.Nodes(t.Context(), l.Env.Provider, "c")
+	infos, err := cluster.Nodes(t.Context(), l.Env, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -364,7 +364,7 @@ func TestLifecycleRefusals(t *testing.T) {
 
 func TestLifecycleOfLockedCluster(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
-	nodes, err := cluster.Existing(t.Context(), l.Env.Provider, "c")
+	nodes, err := cluster.Machines(t.Context(), l.Env, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -496,7 +496,7 @@ func TestStartBringsRegistriesBack(t *testing.T) {
 // machine.
 func TestLifecycleUndoesFaults(t *testing.T) {
 	l := newLiving(t, clustertest.ThreeControlPlanes)
-	n, err := cluster.Machine(t.Context(), l.Env.Provider, "c", "c-2")
+	n, err := cluster.Machine(t.Context(), l.Env, "c", "c-2")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -504,7 +504,7 @@ func TestLifecycleUndoesFaults(t *testing.T) {
 	g := faultrecord.GuardedFault{Active: faultspec.Active{
 		ID: "abcdefgh", Cluster: "c", Kind: faultspec.Kill, Nodes: []string{"c-2"}, Since: now, Until: now.Add(time.Hour), Undo: faultspec.ByGuard,
 	}, Targets: []string{n.ID}, Image: clustertest.Image}
-	if err := faultrecord.Save(t.Context(), l.Env.Provider, g); err != nil {
+	if err := faultrecord.Save(t.Context(), l.Env, g); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.Fake.KillNode(t.Context(), n.ID, "KILL"); err != nil {
@@ -513,13 +513,13 @@ func TestLifecycleUndoesFaults(t *testing.T) {
 	if got, err := l.do(t, Options{Verb: Stop, Nodes: []string{"c-1"}, Force: true}); err != nil || got[0] != "c-1 stopped!" {
 		t.Fatalf("%q, %v", got, err)
 	}
-	if left, err := faultrecord.Guarded(t.Context(), l.Env.Provider, "c"); err != nil || len(left) != 1 {
+	if left, err := faultrecord.Guarded(t.Context(), l.Env, "c"); err != nil || len(left) != 1 {
 		t.Errorf("a fault of another node: %+v, %v", left, err)
 	}
 	if _, err := l.do(t, Options{Verb: Stop}); err != nil {
 		t.Fatal(err)
 	}
-	if left, err := faultrecord.Guarded(t.Context(), l.Env.Provider, "c"); err != nil || len(left) != 0 {
+	if left, err := faultrecord.Guarded(t.Context(), l.Env, "c"); err != nil || len(left) != 0 {
 		t.Errorf("faults that are left: %+v, %v", left, err)
 	}
 	if now := l.states(t); now != "c-1 stopped, c-2 stopped, c-3 stopped, c-lb stopped" {
@@ -554,7 +554,7 @@ func testHostPortsLiveWithTheirCluster(t *testing.T) {
 			t.Fatalf("%s: %+v, %v", step.verb, result, err)
 		}
 		for _, after := range []string{"the verb", "the engine's restart"} {
-			nodes, err := cluster.PortMachines(t.Context(), l.Env.Provider, "c")
+			nodes, err := cluster.PortMachines(t.Context(), l.Env, "c")
 			if err != nil || len(nodes) != 1 || nodes[0].State != step.want {
 				t.Errorf("%s, after %s: %v, %v", step.verb, after, nodes, err)
 			}

@@ -18,7 +18,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -87,7 +86,7 @@ func (l *operation) freezeBetweenRenewals(ctx context.Context) ([]coordinationv1
 		if err != nil || attempt == maxFreezes || !slices.ContainsFunc(elections, isRenewing) {
 			return elections, err
 		}
-		if err := l.each(isNode, func(n *machine) error { return thaw(ctx, l.env.Provider, n) }); err != nil {
+		if err := l.each(isNode, func(n *machine) error { return thaw(ctx, n) }); err != nil {
 			return nil, err
 		}
 		wait.For(ctx, renewalTime)
@@ -98,7 +97,7 @@ func (l *operation) freezeBetweenRenewals(ctx context.Context) ([]coordinationv1
 func (l *operation) freeze(ctx context.Context) (time.Time, error) {
 	err := l.each(isNode, func(n *machine) error {
 		var out strings.Builder
-		err := innode.Script(ctx, l.env.Provider, n.ID, pauseScript, provider.Command{Args: []string{"freeze", pausedFile}, Stdout: &out})
+		err := n.Script(ctx, pauseScript, provider.Command{Args: []string{"freeze", pausedFile}, Stdout: &out})
 		if err == nil {
 			n.frozenAt, err = time.Parse(time.RFC3339, strings.TrimSpace(out.String()))
 		}
@@ -119,16 +118,16 @@ func frozenAt(machines []*machine) time.Time {
 	return slices.MinFunc(times, time.Time.Compare)
 }
 
-func thaw(ctx context.Context, p provider.Provider, n *machine) error {
-	return innode.Script(ctx, p, n.ID, pauseScript, provider.Command{Args: []string{"thaw", pausedFile}})
+func thaw(ctx context.Context, n *machine) error {
+	return n.Script(ctx, pauseScript, provider.Command{Args: []string{"thaw", pausedFile}})
 }
 
 // thawResumed thaws a node's pods, if the pause had frozen them. A timer in the node does that too.
-func thawResumed(ctx context.Context, p provider.Provider, n *machine) {
-	text, err := innode.ReadFile(ctx, p, n.ID, pausedFile)
+func thawResumed(ctx context.Context, n *machine) {
+	text, err := n.ReadFile(ctx, pausedFile)
 	if err == nil {
 		n.frozenAt, _ = time.Parse(time.RFC3339, strings.TrimSpace(string(text))) // zero means unknown
-		err = thaw(ctx, p, n)
+		err = thaw(ctx, n)
 	}
 	if err != nil {
 		slog.Debug("thawing pods", "node", n.Name, "error", err)

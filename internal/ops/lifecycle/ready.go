@@ -15,11 +15,11 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
@@ -53,7 +53,7 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 	}
 	step.Detail("API servers")
 	for _, n := range xslices.Filter(xslices.Filter(l.batch, isUp), isControlPlaneMachine) {
-		if err := apiservers.WaitOwnAPI(ctx, l.env.Provider, n.Node, l.checkMachines); err != nil {
+		if err := apiservers.WaitOwnAPI(ctx, n.Node, l.checkMachines); err != nil {
 			return err
 		}
 		n.result.Seconds = time.Since(n.began).Seconds()
@@ -63,12 +63,7 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 
 // awaitKubelets fails if a node in the batch says that it is Ready, but the API server cannot reach it.
 func (l *operation) awaitKubelets(ctx context.Context, step status.Step) error {
-	now, err := l.cluster.Readiness(ctx)
-	if err != nil {
-		return err
-	}
-
-	err = now.AwaitKubelets(ctx, step, namesOf(xslices.Filter(l.batch, func(n *machine) bool { return n.result.Ready })))
+	err := ready.AwaitKubelets(ctx, l.cluster.Cluster, step, namesOf(xslices.Filter(l.batch, func(n *machine) bool { return n.result.Ready })))
 	if lost, isLost := errors.AsType[*ready.UnreachableError](err); isLost {
 		return failure.With(err, failure.Hint("check that it is connected to the network %s, and restart it: kluster node restart %s", l.network, lost.Node))
 	}
@@ -86,12 +81,12 @@ func (l *operation) skipFailed() bool {
 	return len(failed) > 0 && len(failed) == len(nodes)
 }
 
-func isControlPlaneMachine(n *machine) bool { return cluster.IsControlPlane(n.Node) && !n.leaving }
+func isControlPlaneMachine(n *machine) bool { return n.IsControlPlane() && !n.leaving }
 
 // findLeaving marks the half-added and half-removed nodes, which may never become Ready.
 func (l *operation) findLeaving(ctx context.Context) {
 	_ = l.each(isNode, func(n *machine) error {
-		work, _ := clusterlock.Unfinished(ctx, l.env.Provider, n.Node) // on error, wait for the node as usual
+		work, _ := clusterlock.Unfinished(ctx, n.Node) // on error, wait for the node as usual
 		n.leaving = work == changespec.Add.Name || work == changespec.Remove.Name
 		if n.leaving {
 			l.env.Reporter.Note("not waiting for %s because an earlier %q did not finish; remove the node with: kluster node remove %[1]s", n.Name, "node "+work)
@@ -111,21 +106,21 @@ func (l *operation) noteStopped() {
 
 // connect creates the API client, which requires a running load balancer.
 func (l *operation) connect(ctx context.Context) error {
-	if lb, ok := xslices.Find(l.machines, func(n *machine) bool { return cluster.IsLoadBalancer(n.Node) }); ok && !isUp(lb) {
+	if lb, ok := xslices.Find(l.machines, func(n *machine) bool { return n.IsLoadBalancer() }); ok && !isUp(lb) {
 		return cluster.PreconditionError(fmt.Errorf("cannot wait for nodes: the load balancer %s is %s", lb.Name, lb.State), "start it: kluster node start %s", lb.Name)
 	}
-	return l.cluster.Connect(ctx)
+	return steps.InOrder(ctx, l.cluster.Refresh, l.cluster.Connect)
 }
 
 // checkMachines fails the readiness wait if the cluster was deleted or a machine stays stopped.
 func (l *operation) checkMachines(ctx context.Context) error {
-	now, err := l.env.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: l.opt.Cluster})
+	now, err := l.env.Select(ctx, provider.Selector{nodespec.LabelCluster: l.opt.Cluster})
 	if err != nil {
 		return nil //nolint:nilerr // the next poll asks again
 	}
 	for _, n := range l.machines {
-		i := slices.IndexFunc(now, func(other provider.Node) bool { return other.ID == n.ID })
-		if i < 0 && cluster.IsLoadBalancer(n.Node) {
+		i := slices.IndexFunc(now, func(other cluster.Node) bool { return other.ID == n.ID })
+		if i < 0 && n.IsLoadBalancer() {
 			return fmt.Errorf("cluster %q was deleted during the wait", l.opt.Cluster)
 		}
 		if i >= 0 && now[i].State == provider.StateStopped && isUp(n) && !n.leaving && slices.Contains(l.batch, n) {
@@ -144,7 +139,7 @@ const downPolls = 5
 // exited handles a machine that stops while kluster waits for it to be ready. If "kluster start"
 // mistook it for running while it was shutting down, exited starts it now. Otherwise it returns an
 // error once the machine has been down for downPolls polls.
-func (l *operation) exited(ctx context.Context, n *machine, now provider.Node) error {
+func (l *operation) exited(ctx context.Context, n *machine, now cluster.Node) error {
 	if l.opt.Verb == Start && n.since.IsZero() {
 		n.since, n.result.Changed, n.result.Ready = time.Now(), true, false
 		return l.env.Provider.StartNode(ctx, n.ID)
@@ -153,7 +148,7 @@ func (l *operation) exited(ctx context.Context, n *machine, now provider.Node) e
 	if n.downs < downPolls {
 		return nil
 	}
-	return innode.ExitedError(ctx, l.env.Provider, now)
+	return now.ExitedError(ctx)
 }
 
 // unready returns a reason for each node in the batch that is not ready yet.
@@ -238,6 +233,6 @@ func renewedSince(lease *coordinationv1.Lease, since time.Time) bool {
 // hasNoPodNetwork reports whether the node was created without a pod network. Such a node is Ready
 // only if the user has installed one.
 func (l *operation) hasNoPodNetwork(ctx context.Context, n *machine) bool {
-	nodeConf, err := cluster.NodeConf(ctx, l.env.Provider, n.Node)
+	nodeConf, err := n.Config(ctx)
 	return err == nil && nodeConf.CNI == nodespec.NoNetwork
 }

@@ -32,8 +32,8 @@ func wasResumed(n *machine) bool { return isNode(n) && n.resumed }
 func resumedCluster(l *operation) bool { return len(l.opt.Nodes) == 0 && some(wasResumed)(l) }
 
 // AwaitKubelets waits for the nodes and leaders of a running cluster whose kubelets have just restarted.
-func AwaitKubelets(ctx context.Context, c *change.Cluster, step status.Step) error {
-	l, err := newOperation(ctx, c, Options{Cluster: c.Cluster})
+func AwaitKubelets(ctx context.Context, c *change.Change, step status.Step) error {
+	l, err := newOperation(ctx, c, Options{Cluster: c.Name})
 	if err != nil {
 		return err
 	}

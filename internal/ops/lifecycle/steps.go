@@ -18,7 +18,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/certexpiry"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/ops/clusterimages"
 	"github.com/kluster-project/kluster/internal/ops/registry"
 	"github.com/kluster-project/kluster/provider"
@@ -84,7 +83,7 @@ func (l *operation) resume(ctx context.Context) error {
 		n.since, n.resumed = time.Now(), true
 		err := l.env.Provider.Abilities().Pauser.UnpauseNode(ctx, n.ID)
 		if err == nil && isNode(n) {
-			thawResumed(ctx, l.env.Provider, n)
+			thawResumed(ctx, n)
 		}
 		return n.become(provider.StateRunning, err)
 	})
@@ -122,19 +121,19 @@ func (l *operation) stop(ctx context.Context) error {
 // includes them.
 func (l *operation) finishStopping(ctx context.Context) error {
 	return l.each(func(n *machine) bool { return isUp(n) && isNode(n) }, func(n *machine) error {
-		if !clusterstate.IsShuttingDown(ctx, l.env.Provider, n.Node) {
+		if !clusterstate.IsShuttingDown(ctx, n.Node) {
 			return nil
 		}
 		return n.become(provider.StateStopped, l.env.Provider.Abilities().Stopper.StopNode(ctx, n.ID, stopGrace))
 	})
 }
 
-func isNode(n *machine) bool { return !cluster.IsLoadBalancer(n.Node) && !cluster.IsPort(n.Node) }
+func isNode(n *machine) bool { return !n.IsLoadBalancer() && !n.IsPort() }
 
 // checkCerts warns about certificates that expire soon. It fails if the nodes cannot run with their
 // current certificates.
 func (l *operation) checkCerts(ctx context.Context) error {
-	switch first := certexpiry.First(ctx, l.env.Provider, nodesOf(xslices.Filter(l.batch, isNode))); {
+	switch first := certexpiry.First(ctx, nodesOf(xslices.Filter(l.batch, isNode))); {
 	case first.Fatal():
 		return cluster.PreconditionError(fmt.Errorf("the nodes are running, but %s", first), "%s", first.Advice())
 	case first.Soon():
@@ -170,7 +169,7 @@ func (l *operation) start(ctx context.Context) error {
 		n.since = time.Now()
 		err := l.env.Provider.StartNode(ctx, n.ID)
 		if errors.Is(err, provider.ErrPortTaken) {
-			if cluster.IsPort(n.Node) {
+			if n.IsPort() {
 				err = failure.With(err, failure.Hint("or remove the port mapping: kluster port remove %d --cluster %s", n.Ports[0].HostPort, l.opt.Cluster))
 			}
 			return cluster.PreconditionError(err, "stop the process that is using the host port of %s, and try again", n.Name)
@@ -198,7 +197,7 @@ func (l *operation) reboot(ctx context.Context, step status.Step) error {
 			return err
 		}
 		n.since = time.Now()
-		err = innode.Run(ctx, l.env.Provider, n.Node, "systemctl", "--no-block", "reboot")
+		err = n.Run(ctx, "systemctl", "--no-block", "reboot")
 		if ended := (*provider.ExecError)(nil); err != nil && (!errors.As(err, &ended) || ended.Code < 128) {
 			return err // exit codes of 128 and up are ignored: the reboot may kill the command
 		}
@@ -213,7 +212,7 @@ func (l *operation) reboot(ctx context.Context, step status.Step) error {
 func (l *operation) finishBooting(ctx context.Context, n *machine) {
 	ctx, cancel := context.WithTimeout(ctx, bootTime)
 	defer cancel()
-	_ = innode.WaitBooted(ctx, l.env.Provider, n.Node) // if the node is gone, the next command reports it
+	_ = n.WaitBooted(ctx) // if the node is gone, the next command reports it
 }
 
 // awaitReboot waits until a node has a new PID 1.
@@ -243,7 +242,7 @@ func (l *operation) awaitReboot(ctx context.Context, n *machine, before string) 
 func (l *operation) initStartTime(ctx context.Context, n *machine) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
-	stat, err := innode.Output(ctx, l.env.Provider, n.Node, "cat", "/proc/1/stat")
+	stat, err := n.Output(ctx, "cat", "/proc/1/stat")
 	if err != nil {
 		return "", err
 	}

@@ -35,11 +35,11 @@ func WaitReady(ctx context.Context, env *cluster.Env, name string, nodes ...stri
 
 // observe returns an operation that only waits, so it needs no lock.
 func observe(ctx context.Context, env *cluster.Env, name string, nodes ...string) (*operation, error) {
-	c := &change.Cluster{Env: env, Options: change.Options{Cluster: name}}
-	if err := c.Reread(ctx); err != nil {
+	c, err := cluster.Open(ctx, env, name)
+	if err != nil {
 		return nil, err
 	}
-	return newOperation(ctx, c, Options{Verb: Start, Cluster: name, Nodes: nodes})
+	return newOperation(ctx, &change.Change{Cluster: c}, Options{Verb: Start, Cluster: name, Nodes: nodes})
 }
 
 // checkReady returns nil if the selected machines are all running and ready. Otherwise the error
@@ -57,7 +57,7 @@ func (l *operation) checkReady(ctx context.Context) error {
 	if why := l.unready(ctx); len(why) > 0 {
 		return errors.New(strings.Join(why, "; "))
 	}
-	return l.each(isControlPlaneMachine, func(n *machine) error { return apiservers.OwnAPIServes(ctx, l.env.Provider, n.Node) })
+	return l.each(isControlPlaneMachine, func(n *machine) error { return apiservers.OwnAPIServes(ctx, n.Node) })
 }
 
 // WaitNotReady waits until a node is not Ready or has no Node object.
@@ -66,7 +66,7 @@ func WaitNotReady(ctx context.Context, env *cluster.Env, name, node string) erro
 	if err != nil {
 		return err
 	}
-	if cluster.IsLoadBalancer(l.chosen[0].Node) {
+	if l.chosen[0].IsLoadBalancer() {
 		return &cluster.InputError{Err: fmt.Errorf("%s is the load balancer, not a Kubernetes node", node)}
 	}
 	if err := l.connect(ctx); err != nil {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 )
 
 // workloadsTimeout limits the wait for the workloads if the operation has no limit.
@@ -23,7 +22,7 @@ func (l *operation) bootTime(ctx context.Context, n *machine) time.Time {
 	}
 	// The container engine has started the node, or the end of a fault has.
 	asked := time.Now()
-	out, err := innode.Output(ctx, l.env.Provider, n.Node, "ps", "-o", "etimes=", "-p", "1")
+	out, err := n.Output(ctx, "ps", "-o", "etimes=", "-p", "1")
 	if err != nil {
 		return time.Time{}
 	}

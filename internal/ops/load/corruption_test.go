@@ -13,6 +13,7 @@ import (
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 )
 
@@ -73,10 +74,11 @@ func TestLoadFindsCorruptLayers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			nodes, err := Targets(t.Context(), env, "a", nil)
+			nodes, err := cluster.Machines(t.Context(), env, "a")
 			if err != nil {
 				t.Fatal(err)
 			}
+			nodes = slices.DeleteFunc(nodes, cluster.Node.IsLoadBalancer)
 			src := &readHere{Source: opened, broken: tt.broken}
 			p.Fail = func(op, object string) error {
 				if op == "Exec" && object == bothNodes[1] && src.opened {

@@ -63,7 +63,7 @@ func (l *loader) pullAll(ctx context.Context, pull imagestream.Pull, targets []*
 		pull.Images, pull.Layers = l.src.Images(), slices.Collect(maps.Keys(t.missing))
 		cmd := provider.Command{Args: append([]string{nodespec.NodeBinary, "pull"}, t.command()...), Stdin: bytes.NewReader(encode.JSON(pull))}
 		all.Go(func() error {
-			t.err = l.env.Provider.Exec(ctx, t.node.ID, cmd)
+			t.err = t.node.Exec(ctx, cmd)
 			return t.err
 		})
 	}

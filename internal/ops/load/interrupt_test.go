@@ -6,12 +6,14 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"testing"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -103,10 +105,11 @@ func TestLoadInterruptedAfterLastLayer(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodes, err := Targets(t.Context(), env, "a", nil)
+	nodes, err := cluster.Machines(t.Context(), env, "a")
 	if err != nil {
 		t.Fatal(err)
 	}
+	nodes = slices.DeleteFunc(nodes, cluster.Node.IsLoadBalancer)
 	p.Handle = func(c context.Context, n provider.Node, cmd provider.Command) int {
 		if !readsStream(cmd) {
 			return l.handle(c, n, cmd)

@@ -57,7 +57,11 @@ type Options struct {
 // fails gets none of the images and does not affect the other nodes. See Send for nodes that are down.
 func Run(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	defer func() { err = orInterrupted(ctx, err) }()
-	targets, err := Targets(ctx, env, opt.Cluster, opt.Nodes)
+	c, err := cluster.Open(ctx, env, opt.Cluster)
+	if err != nil {
+		return err
+	}
+	targets, err := Targets(c, opt.Nodes)
 	if err != nil {
 		return err
 	}
@@ -88,11 +92,11 @@ func WarnOfLatest(reporter status.Reporter, src imagestream.Source) {
 
 // Send loads the images from src into the target nodes. One that is stopped or paused gets a record of
 // what it has missed, and a warning names it.
-func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src imagestream.Source, check bool, reporter status.Reporter) error {
-	runtimeOf := func(ctx context.Context, n provider.Node) (cri.Runtime, error) {
-		return cluster.RuntimeOf(ctx, env.Provider, n)
+func Send(ctx context.Context, env *cluster.Env, targets []cluster.Node, src imagestream.Source, check bool, reporter status.Reporter) error {
+	runtimeOf := func(ctx context.Context, n cluster.Node) (cri.Runtime, error) {
+		return n.Runtime(ctx)
 	}
-	up, down, err := splitByState(ctx, env.Provider, targets)
+	up, down, err := splitByState(ctx, env, targets)
 	if err != nil {
 		return err
 	}
@@ -100,7 +104,7 @@ func Send(ctx context.Context, env *cluster.Env, targets []provider.Node, src im
 	if err := l.load(ctx, up, check); err != nil {
 		return err
 	}
-	if err := RecordLoaded(ctx, env.Provider, up, namesIn(src)); err != nil {
+	if err := RecordLoaded(ctx, up, namesIn(src)); err != nil {
 		return err
 	}
 	return recordMissed(ctx, env, down, src)
@@ -112,23 +116,23 @@ func SendToMembers(ctx context.Context, env *cluster.Env, members []apiservers.M
 	for _, m := range members {
 		runtimes[m.Name] = m.NodeConf.Runtime
 	}
-	runtimeOf := func(_ context.Context, n provider.Node) (cri.Runtime, error) { return cri.Get(runtimes[n.Name]) }
+	runtimeOf := func(_ context.Context, n cluster.Node) (cri.Runtime, error) { return cri.Get(runtimes[n.Name]) }
 	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
 	if err := l.load(ctx, apiservers.MachinesIn(members), false); err != nil {
 		return err
 	}
-	return RecordLoaded(ctx, env.Provider, apiservers.MachinesIn(members), namesIn(src))
+	return RecordLoaded(ctx, apiservers.MachinesIn(members), namesIn(src))
 }
 
 // SendCopies is like Send for copies of a cluster's own images, which do not count as loaded. The running nodes
 // must use the given runtime, or be switching to it.
-func SendCopies(ctx context.Context, env *cluster.Env, nodes []provider.Node, runtime cri.Runtime, src imagestream.Source, reporter status.Reporter) error {
-	runtimeOf := func(context.Context, provider.Node) (cri.Runtime, error) { return runtime, nil }
+func SendCopies(ctx context.Context, env *cluster.Env, nodes []cluster.Node, runtime cri.Runtime, src imagestream.Source, reporter status.Reporter) error {
+	runtimeOf := func(context.Context, cluster.Node) (cri.Runtime, error) { return runtime, nil }
 	l := &loader{env: env, runtimeOf: runtimeOf, src: src, checked: map[v1.Hash]bool{}, reporter: reporter}
 	return l.load(ctx, nodes, false)
 }
 
-func (l *loader) load(ctx context.Context, targets []provider.Node, check bool) (err error) {
+func (l *loader) load(ctx context.Context, targets []cluster.Node, check bool) (err error) {
 	defer func() { err = orInterrupted(ctx, err) }()
 	if err := l.inspectNodes(ctx, targets); err != nil {
 		return err
@@ -170,28 +174,22 @@ func orInterrupted(ctx context.Context, err error) error {
 }
 
 // Targets returns the named nodes or, if names is empty, all nodes except load balancers.
-func Targets(ctx context.Context, env *cluster.Env, clusterName string, names []string) ([]provider.Node, error) {
-	if len(names) > 0 {
-		var out []provider.Node
-		for _, name := range names {
-			n, err := cluster.Machine(ctx, env.Provider, clusterName, name)
-			if err != nil {
-				return nil, err
-			}
-			if cluster.IsLoadBalancer(n) {
-				return nil, &cluster.InputError{Err: fmt.Errorf("%s is the load balancer and cannot run containers", name)}
-			}
-			if !slices.ContainsFunc(out, func(o provider.Node) bool { return o.ID == n.ID }) {
-				out = append(out, n)
-			}
+func Targets(c *cluster.Cluster, names []string) ([]cluster.Node, error) {
+	if len(names) == 0 {
+		return c.Nodes(), nil
+	}
+	var targets []cluster.Node
+	for _, name := range xslices.Distinct(names) {
+		n, err := c.Machine(name)
+		if err != nil {
+			return nil, err
 		}
-		return out, nil
+		if n.IsLoadBalancer() {
+			return nil, &cluster.InputError{Err: fmt.Errorf("%s is the load balancer and cannot run containers", name)}
+		}
+		targets = append(targets, n)
 	}
-	nodes, err := cluster.Machines(ctx, env.Provider, clusterName)
-	if err != nil {
-		return nil, err
-	}
-	return slices.DeleteFunc(nodes, cluster.IsLoadBalancer), nil
+	return targets, nil
 }
 
 // Open opens the image source selected by opt.
@@ -225,7 +223,7 @@ func Open(ctx context.Context, env *cluster.Env, opt Options) (imagestream.Sourc
 
 // loader holds the state of one load.
 type loader struct {
-	runtimeOf func(context.Context, provider.Node) (cri.Runtime, error)
+	runtimeOf func(context.Context, cluster.Node) (cri.Runtime, error)
 	env       *cluster.Env
 	src       imagestream.Source
 	// files holds the open layer files. It is nil unless the source supports concurrent reads.
@@ -240,7 +238,7 @@ type loader struct {
 
 // target is a node that receives images.
 type target struct {
-	node    provider.Node
+	node    cluster.Node
 	runtime cri.Runtime
 	step    status.Step
 	held    imagestream.Held
@@ -271,9 +269,9 @@ func (t *target) result() error {
 }
 
 // inspectNodes queries every node for its images and layers and sets l.targets.
-func (l *loader) inspectNodes(ctx context.Context, nodes []provider.Node) error {
+func (l *loader) inspectNodes(ctx context.Context, nodes []cluster.Node) error {
 	all := l.src.Images()
-	for _, t := range xslices.ParallelMap(nodes, func(n provider.Node) *target { return l.inspect(ctx, n) }) {
+	for _, t := range xslices.ParallelMap(nodes, func(n cluster.Node) *target { return l.inspect(ctx, n) }) {
 		if t.err != nil {
 			l.unlisted = append(l.unlisted, t.err)
 		} else {
@@ -294,7 +292,7 @@ func (l *loader) inspectNodes(ctx context.Context, nodes []provider.Node) error 
 	return nil
 }
 
-func (l *loader) inspect(ctx context.Context, n provider.Node) *target {
+func (l *loader) inspect(ctx context.Context, n cluster.Node) *target {
 	t := &target{node: n, step: status.Discard}
 	if t.runtime, t.err = l.runtimeOf(ctx, n); t.err == nil {
 		t.held, t.err = l.held(ctx, t)
@@ -304,7 +302,7 @@ func (l *loader) inspect(ctx context.Context, n provider.Node) *target {
 
 // held returns the images and layers that a node already has.
 func (l *loader) held(ctx context.Context, t *target) (imagestream.Held, error) {
-	return runtimestore.Store{Provider: l.env.Provider, Node: t.node, Runtime: t.runtime}.List(ctx)
+	return runtimestore.Store{Node: t.node, Runtime: t.runtime}.List(ctx)
 }
 
 // spaceFactor is the ratio of required disk space to layer size. A runtime may store each layer
@@ -404,7 +402,7 @@ func (l *loader) send(ctx context.Context, targets []*target) error {
 func (l *loader) run(ctx context.Context, t *target, stream io.Reader) error {
 	ending, end := withGracePeriod(ctx, exitGrace)
 	defer end()
-	err := l.env.Provider.Exec(ending, t.node.ID, provider.Command{Args: t.command(), Stdin: stream, Bulk: true})
+	err := t.node.Exec(ending, provider.Command{Args: t.command(), Stdin: stream, Bulk: true})
 	return importError(t.node.Name, err)
 }
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -23,13 +23,13 @@ import (
 const loadedDir = "/var/lib/kubelet/kluster/loaded"
 
 // RecordLoaded notes in nodes that kluster has loaded some images. A swap pulls all others.
-func RecordLoaded(ctx context.Context, p provider.Provider, nodes []provider.Node, names []string) error {
+func RecordLoaded(ctx context.Context, nodes []cluster.Node, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
 	file := recordOf(loadedDir, names)
-	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		if err := innode.PutFiles(ctx, p, n, file); err != nil {
+	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n cluster.Node) error {
+		if err := n.PutFiles(ctx, file); err != nil {
 			return fmt.Errorf("recording the loaded images on %s: %w", n.Name, err)
 		}
 		return nil
@@ -37,11 +37,11 @@ func RecordLoaded(ctx context.Context, p provider.Provider, nodes []provider.Nod
 }
 
 // Loaded returns the fully qualified names of the images that kluster has loaded into any of the nodes.
-func Loaded(ctx context.Context, p provider.Provider, nodes []provider.Node) (sets.Set[string], error) {
+func Loaded(ctx context.Context, nodes []cluster.Node) (sets.Set[string], error) {
 	var mu sync.Mutex
 	all := sets.New[string]()
-	err := xslices.Parallel(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		names, _, err := readRecords(ctx, p, n, loadedDir)
+	err := xslices.Parallel(ctx, nodes, func(ctx context.Context, n cluster.Node) error {
+		names, _, err := readRecords(ctx, n, loadedDir)
 		if err != nil {
 			return fmt.Errorf("reading which images were loaded into %s: %w", n.Name, err)
 		}
@@ -71,8 +71,8 @@ func recordOf(dir string, names []string) nodespec.File {
 }
 
 // readRecords returns the names in the records of a directory, and the paths of those records.
-func readRecords(ctx context.Context, p provider.Provider, n provider.Node, dir string) (names, paths []string, err error) {
-	files, err := innode.ReadTree(ctx, p, n.ID, dir)
+func readRecords(ctx context.Context, n cluster.Node, dir string) (names, paths []string, err error) {
+	files, err := n.ReadTree(ctx, dir)
 	if errors.Is(err, provider.ErrNotFound) {
 		return nil, nil, nil
 	}

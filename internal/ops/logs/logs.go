@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
 	"github.com/kluster-project/kluster/internal/evidence/logdump"
@@ -43,10 +42,9 @@ type ExportOptions struct {
 func Export(ctx context.Context, env *cluster.Env, opt ExportOptions) (*logdump.Summary, error) {
 	o := logdump.Options{Cluster: opt.Cluster, Since: opt.Since, Dir: opt.Dir, Reporter: env.Reporter}
 	o.Failure, o.Changes, o.Output = opt.Failure, opt.Changes, opt.Output
-	if err := AddNodes(ctx, env, &o); err != nil {
+	if err := addCluster(ctx, env, &o); err != nil {
 		return nil, err
 	}
-	o.API, o.APIError = connectAPI(ctx, env, opt.Cluster)
 	return logdump.Export(ctx, o)
 }
 
@@ -54,10 +52,9 @@ func Export(ctx context.Context, env *cluster.Env, opt ExportOptions) (*logdump.
 // in all if they are nil. It notes what it could not check.
 func Crashes(ctx context.Context, env *cluster.Env, name string, namespaces []string) ([]diagnose.Crash, error) {
 	o := logdump.Options{Cluster: name, Namespaces: namespaces}
-	if err := AddNodes(ctx, env, &o); err != nil {
+	if err := addCluster(ctx, env, &o); err != nil {
 		return nil, err
 	}
-	o.API, o.APIError = connectAPI(ctx, env, name)
 	crashes, missing, err := logdump.Crashes(ctx, o)
 	for _, item := range missing {
 		env.Reporter.Note("warning: not checked for crashes: %s", item)
@@ -65,24 +62,25 @@ func Crashes(ctx context.Context, env *cluster.Env, name string, namespaces []st
 	return crashes, err
 }
 
-// AddNodes adds the machines of the cluster o.Cluster to an export.
-func AddNodes(ctx context.Context, env *cluster.Env, o *logdump.Options) error {
-	nodes, err := cluster.Existing(ctx, env.Provider, o.Cluster)
+// AddNodes adds a cluster's machines to an export.
+func AddNodes(ctx context.Context, c *cluster.Cluster, o *logdump.Options) {
+	registry.HideSecrets(ctx, c.Machines)
+	o.Provider = c.Provider
+	o.Machines = Machines(ctx, c.Machines)
+}
+
+// addCluster adds the machines and the API of the cluster o.Cluster to an export.
+func addCluster(ctx context.Context, env *cluster.Env, o *logdump.Options) error {
+	c, err := cluster.Open(ctx, env, o.Cluster)
 	if err != nil {
 		return err
 	}
-	registry.HideSecrets(ctx, env, nodes)
-	o.Provider, o.Machines = env.Provider, Machines(ctx, env.Provider, nodes)
-	return nil
-}
+	AddNodes(ctx, c, o)
 
-// connectAPI returns clients for the cluster's API server.
-func connectAPI(ctx context.Context, env *cluster.Env, name string) (*inventory.API, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute) // the host may be busy
 	defer cancel()
-	client, dynamic, err := apiaccess.Clients(ctx, env, name)
-	if err != nil {
-		return nil, err
+	if o.APIError = c.Connect(ctx); o.APIError == nil {
+		o.API = &inventory.API{Client: c.Client, Dynamic: c.Dynamic}
 	}
-	return &inventory.API{Client: client, Dynamic: dynamic}, nil
+	return nil
 }

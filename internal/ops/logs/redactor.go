@@ -23,10 +23,9 @@ func Secrets(ctx context.Context, env *cluster.Env, name string) *secretindex.In
 	defer cancel()
 
 	o := logdump.Options{Cluster: name}
-	if err := AddNodes(ctx, env, &o); err != nil {
+	if err := addCluster(ctx, env, &o); err != nil {
 		return secretindex.New()
 	}
-	o.API, o.APIError = connectAPI(ctx, env, name)
 	return logdump.ReadSecrets(ctx, o)
 }
 

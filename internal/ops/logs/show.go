@@ -31,12 +31,12 @@ type LogOptions struct {
 
 // Show writes a node's journal, or the load balancer's output, to stdout.
 func Show(ctx context.Context, env *cluster.Env, name, node string, opt LogOptions, stdout, stderr io.Writer) error {
-	n, err := cluster.Machine(ctx, env.Provider, name, node)
+	n, err := cluster.Machine(ctx, env, name, node)
 	if err != nil {
 		return err
 	}
 	opt.Since = provider.NodeTime(ctx, env.Provider, opt.Since)
-	if cluster.IsLoadBalancer(n) {
+	if n.IsLoadBalancer() {
 		if len(opt.Units) > 0 {
 			return &cluster.InputError{Err: fmt.Errorf("cannot use --unit with %s: the load balancer has no systemd units", node)}
 		}
@@ -49,8 +49,8 @@ func Show(ctx context.Context, env *cluster.Env, name, node string, opt LogOptio
 	}
 	query := logdump.JournalQuery{Units: opt.Units, Since: opt.Since}
 	if len(opt.Units) == 0 {
-		query.Units = cri.LogUnits(cluster.DescribeLive(ctx, env.Provider, []provider.Node{n})[0].LogRuntime())
-	} else if err := checkUnits(ctx, env, n, opt.Units); err != nil {
+		query.Units = cri.LogUnits(cluster.DescribeLive(ctx, []cluster.Node{n})[0].LogRuntime())
+	} else if err := checkUnits(ctx, n, opt.Units); err != nil {
 		return err
 	}
 	if opt.Since.IsZero() { // journalctl can skip to the end, which is faster
@@ -58,7 +58,7 @@ func Show(ctx context.Context, env *cluster.Env, name, node string, opt LogOptio
 	}
 	return tail(opt, stdout, func(follow bool, w io.Writer) error {
 		query.Follow = follow
-		return env.Provider.Exec(ctx, n.ID, provider.Command{Args: query.Args(), Stdout: w, Stderr: stderr})
+		return n.Exec(ctx, provider.Command{Args: query.Args(), Stdout: w, Stderr: stderr})
 	})
 }
 
@@ -98,9 +98,9 @@ journalctl --field=_SYSTEMD_UNIT && journalctl --field=UNIT`
 
 // checkUnits returns an error if a unit name or pattern matches no unit on the node. journalctl
 // would silently print nothing in that case.
-func checkUnits(ctx context.Context, env *cluster.Env, n provider.Node, units []string) error {
+func checkUnits(ctx context.Context, n cluster.Node, units []string) error {
 	var out strings.Builder
-	listed := env.Provider.Exec(ctx, n.ID, provider.Command{Args: []string{"sh", "-c", listUnits}, Stdout: &out}) == nil
+	listed := n.Exec(ctx, provider.Command{Args: []string{"sh", "-c", listUnits}, Stdout: &out}) == nil
 	if !listed || out.Len() == 0 {
 		return nil // skip the check, so that the journal stays readable if systemd is broken
 	}

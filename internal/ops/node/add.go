@@ -47,7 +47,7 @@ type Added struct {
 
 // addition is the state of one Add call. It provisions nodes the same way as "kluster create".
 type addition struct {
-	locked   *change.Cluster
+	locked   *change.Change
 	batch    *provision.Batch
 	add      AddOptions
 	image    string              // the new nodes' image; until the step "check", it is "" if an existing node has it
@@ -57,8 +57,7 @@ type addition struct {
 	source   apiservers.Member   // the control plane that new nodes copy their files from
 	cluster  clusterDocs
 	images   *clusterimages.Images
-	// The step "check" sets api and placed, and "files" sets rendered.
-	api      *provision.API
+	// The step "check" sets placed, and "files" sets rendered.
 	placed   *provision.Placed
 	rendered *provision.Rendered
 	shared   *provision.Shared
@@ -114,12 +113,12 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	return added, nil
 }
 
-func (a *addition) prepare(ctx context.Context, c *change.Cluster) (err error) {
+func (a *addition) prepare(ctx context.Context, c *change.Change) (err error) {
 	a.image, err = ensureImage(ctx, c.Env, a.add, c.Machines)
 	return err
 }
 
-func (a *addition) run(ctx context.Context, c *change.Cluster) (err error) {
+func (a *addition) run(ctx context.Context, c *change.Change) (err error) {
 	a.locked = c
 	if _, err := clearAdded(ctx, c); err != nil {
 		return err
@@ -158,7 +157,7 @@ func (a *addition) controlPlanesAdded() bool { return a.add.Role == nodespec.Rol
 
 // removeNodes removes the nodes that this Add call created.
 func (a *addition) removeNodes(ctx context.Context) error {
-	nodes, err := a.batch.Provider.Nodes(ctx, provider.Selector{nodespec.LabelCluster: a.batch.Cfg.Name, clusterlock.AddedLabel: a.change})
+	nodes, err := a.batch.Env.Select(ctx, provider.Selector{nodespec.LabelCluster: a.batch.Cfg.Name, clusterlock.AddedLabel: a.change})
 	if err != nil {
 		return err
 	}

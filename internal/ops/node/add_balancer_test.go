@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -26,7 +25,7 @@ func TestVirtualAddressIsSharedByControlPlanesThatAreAdded(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, n := range g.controlPlanes(t) {
-			node, err := cluster.NodeConf(t.Context(), g.env.Provider, n)
+			node, err := n.Config(t.Context())
 			if err != nil || !strings.HasSuffix(before, " "+node.VirtualAddr.String()+":6443") {
 				t.Errorf("%s shares %s, %v, and the load balancer has\n%s", n.Name, node.VirtualAddr, err, before)
 			}

@@ -50,17 +50,17 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if a.existing, err = apiservers.Members(ctx, a.batch.Provider, a.locked.Machines); err != nil {
+	if a.existing, err = apiservers.Members(ctx, a.locked.Machines); err != nil {
 		return err
 	}
 	i := slices.IndexFunc(a.existing, func(n apiservers.Member) bool {
-		return cluster.IsControlPlane(n.Node) && n.State == provider.StateRunning
+		return n.IsControlPlane() && n.State == provider.StateRunning
 	})
 	if i < 0 {
 		return cluster.PreconditionError(apiservers.ErrNoAPI, "start the cluster first: kluster start %s", a.batch.Cfg.Name)
 	}
 	a.source = a.existing[i]
-	facts, err := cluster.FactsOf([]provider.Node{a.source.Node})
+	facts, err := cluster.FactsOf([]cluster.Node{a.source.Node})
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,6 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 	nodeConf := a.source.NodeConf
 	a.batch.Cfg.KubeadmDefaults = nodeConf.KubeadmDefaults
 	a.batch.Cfg.Networking = clusterconfig.Networking{PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets, CNI: nodeConf.CNI}
-	a.api = &provision.API{Batch: a.batch, Client: a.locked.Client, Dynamic: a.locked.Dynamic}
 	return nil
 }
 
@@ -80,17 +79,17 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 func (a *addition) inspectCluster(ctx context.Context) (err error) {
 	ctx, cancel := a.bounded(ctx)
 	defer cancel()
-	if a.cluster.config, err = configOf(ctx, a.api.Client, "kubeadm-config", "ClusterConfiguration"); err != nil {
+	if a.cluster.config, err = configOf(ctx, a.locked.Client, "kubeadm-config", "ClusterConfiguration"); err != nil {
 		return err
 	}
-	if a.cluster.kubelet, err = configOf(ctx, a.api.Client, "kubelet-config", "kubelet"); err != nil {
+	if a.cluster.kubelet, err = configOf(ctx, a.locked.Client, "kubelet-config", "kubelet"); err != nil {
 		return err
 	}
 	if a.cluster.facts, err = kubeadm.ReadCluster(a.cluster.config); err != nil {
 		return err
 	}
 	return apicall.Persist(ctx, "listing nodes", func(ctx context.Context) error {
-		list, err := a.api.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
+		list, err := a.locked.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 		if err != nil {
 			return err
 		}
@@ -114,7 +113,7 @@ func configOf(ctx context.Context, client kubernetes.Interface, name, key string
 
 // chooseImage chooses and validates the new nodes' image and runtimes.
 func (a *addition) chooseImage(ctx context.Context) error {
-	installed, err := imageparts.Manifest(ctx, a.batch.Env, a.source.Node)
+	installed, err := imageparts.Manifest(ctx, a.source.Node)
 	if err != nil {
 		return err
 	}

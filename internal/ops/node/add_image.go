@@ -38,22 +38,22 @@ func (o AddOptions) runtimes(like nodespec.Node, installed nodespec.Manifest) cl
 
 // ensureImage finds or builds a node image if none of the cluster's images has the requested
 // runtimes. It ignores other problems, because the check step reports them later.
-func ensureImage(ctx context.Context, env *cluster.Env, opt AddOptions, machines []provider.Node) (string, error) {
+func ensureImage(ctx context.Context, env *cluster.Env, opt AddOptions, machines []cluster.Node) (string, error) {
 	if err := hostcheck.KVM(ctx, env, cri.NameOf(opt.OCIRuntime)); err != nil {
 		return "", err
 	}
-	controlPlane := slices.IndexFunc(machines, func(n provider.Node) bool { return cluster.IsControlPlane(n) && n.State == provider.StateRunning })
+	controlPlane := slices.IndexFunc(machines, func(n cluster.Node) bool { return n.IsControlPlane() && n.State == provider.StateRunning })
 	if opt.Image != "" || controlPlane < 0 {
 		return opt.Image, nil
 	}
-	conf, confErr := cluster.NodeConf(ctx, env.Provider, machines[controlPlane])
-	installed, installedErr := imageparts.Manifest(ctx, env, machines[controlPlane])
+	conf, confErr := machines[controlPlane].Config(ctx)
+	installed, installedErr := imageparts.Manifest(ctx, machines[controlPlane])
 	if confErr != nil || installedErr != nil {
 		return "", nil
 	}
 
 	want := opt.runtimes(conf, installed)
-	hasImage := slices.ContainsFunc(machines, func(n provider.Node) bool { return nodeimages.NodeHas(n, want, installed.Kubernetes) })
+	hasImage := slices.ContainsFunc(machines, func(n cluster.Node) bool { return nodeimages.NodeHas(n, want, installed.Kubernetes) })
 	if choice, _ := want.Choice(); hasImage || choice.CheckOCI() != nil {
 		return "", nil
 	}

@@ -31,7 +31,7 @@ func (a *addition) electLeaders(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return nil
 	}
-	if err := a.batch.Provider.Exec(ctx, a.source.ID, provider.Command{Args: []string{"sh", "-ec", turnOnElection}}); err != nil {
+	if err := a.source.Exec(ctx, provider.Command{Args: []string{"sh", "-ec", turnOnElection}}); err != nil {
 		return fmt.Errorf("enabling leader election on %s: %w", a.source.Name, err)
 	}
 	return nil

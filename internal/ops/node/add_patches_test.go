@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -17,7 +16,7 @@ func patchedCluster(t *testing.T) *growing {
 	t.Helper()
 	g := grow(t, 3)
 	for i, machine := range g.controlPlanes(t) {
-		conf, err := cluster.NodeConf(t.Context(), g.env.Provider, machine)
+		conf, err := machine.Config(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -52,7 +51,7 @@ func TestAddedNodeGetsTheCommonPatches(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	conf, err := cluster.NodeConf(t.Context(), g.env.Provider, g.machineOf(t, added.Nodes[0].Name))
+	conf, err := g.machineOf(t, added.Nodes[0].Name).Config(t.Context())
 	want := []string{"all"}
 	if err != nil || !slices.Equal(conf.DockerPatches, want) || !slices.Equal(conf.CRIOPatches, want) {
 		t.Errorf("got %q, %q, %v, want %q for both", conf.DockerPatches, conf.CRIOPatches, err, want)

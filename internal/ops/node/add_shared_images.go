@@ -7,13 +7,12 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/clusterimages"
-	"github.com/kluster-project/kluster/provider"
 )
 
 func (a *addition) surveyImages(ctx context.Context) (err error) {
-	a.images, err = clusterimages.Survey(ctx, a.batch.Env, a.api.Client, a.locked.Machines)
+	a.images, err = clusterimages.Survey(ctx, a.batch.Env, a.locked.Client, a.locked.Machines)
 	return err
 }
 
@@ -23,8 +22,8 @@ func (a *addition) needsImages() bool { return a.images.AnyShared() }
 // pod misses its image.
 func (a *addition) copyImages(ctx context.Context, step status.Step) error {
 	nodes := slices.Collect(maps.Values(a.batch.Nodes))
-	err := xslices.Parallel(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		return innode.WaitBooted(ctx, a.batch.Provider, n)
+	err := xslices.Parallel(ctx, nodes, func(ctx context.Context, n cluster.Node) error {
+		return n.WaitBooted(ctx)
 	})
 	if err != nil {
 		return err

@@ -12,19 +12,16 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
-	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // collect reads the CAs and other cluster-wide files from an existing control plane, and renders
 // each new node's kubeadm configuration.
 func (a *addition) collect(ctx context.Context) (err error) {
-	if a.shared, err = provision.ReadShared(ctx, a.batch.Provider, a.source.Node, a.cluster.facts.Mounted); err != nil {
+	if a.shared, err = provision.ReadShared(ctx, a.source.Node, a.cluster.facts.Mounted); err != nil {
 		return err
 	}
 	host, err := a.batch.Provider.Host(ctx)
@@ -58,18 +55,18 @@ func (a *addition) createNodes(ctx context.Context) error {
 		return err
 	}
 	a.rendered.Proxies = env
-	return a.batch.CreateNodes(ctx, func(ctx context.Context, n clusterconfig.Node) (provider.Node, error) {
+	return a.batch.CreateNodes(ctx, func(ctx context.Context, n clusterconfig.Node) (cluster.Node, error) {
 		files, err := a.files(n)
 		if err != nil {
-			return provider.Node{}, err
+			return cluster.Node{}, err
 		}
 		spec, err := a.rendered.NodeSpec(ctx, n, env)
 		if err != nil {
-			return provider.Node{}, err
+			return cluster.Node{}, err
 		}
-		node, err := a.batch.Provider.CreateNode(ctx, spec)
+		node, err := a.batch.Env.CreateNode(ctx, spec)
 		if err != nil {
-			return provider.Node{}, err
+			return cluster.Node{}, err
 		}
 		return node, a.batch.FillAndStart(ctx, node, files)
 	})
@@ -79,7 +76,7 @@ var proxyNames = []string{"HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "ALL_PROXY"}
 
 // proxies returns an existing node's proxy variables, with the new nodes added to NO_PROXY.
 func (a *addition) proxies(ctx context.Context) (map[string]string, error) {
-	all, err := innode.Environment(ctx, a.batch.Provider, a.source.Node)
+	all, err := a.source.Environment(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("reading the proxy settings of %s: %w", a.source.Name, err)
 	}
@@ -159,15 +156,15 @@ func (a *addition) joinControlPlanes(ctx context.Context, step status.Step) erro
 	for _, n := range a.batch.Cfg.Nodes {
 		step.Detail(n.Name)
 		node := a.batch.Nodes[n.Name]
-		if err := innode.WaitBooted(ctx, a.batch.Provider, node); err != nil {
+		if err := node.WaitBooted(ctx); err != nil {
 			return err
 		}
-		err := innode.PutFiles(ctx, a.batch.Provider, node,
+		err := node.PutFiles(ctx,
 			a.joins[n.Name], nodespec.File{Path: nodespec.JoinConf, Mode: 0o600, Data: a.shared.Admin}, nodespec.File{Path: nodespec.JoinTurn, Mode: 0o600})
 		if err != nil {
 			return err
 		}
-		if err := innode.Run(ctx, a.batch.Provider, node, "kluster-node", "await", "bootstrap"); err != nil {
+		if err := node.Run(ctx, "kluster-node", "await", "bootstrap"); err != nil {
 			return fmt.Errorf("joining %s: %w", n.Name, err)
 		}
 	}
@@ -177,11 +174,11 @@ func (a *addition) joinControlPlanes(ctx context.Context, step status.Step) erro
 // waitReady waits until the new nodes are usable.
 func (a *addition) waitReady(ctx context.Context, step status.Step) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return a.api.WaitNodes(ctx, step, a.expectReady) })
+	group.Go(func() error { return a.batch.WaitNodes(ctx, a.locked.Cluster, step, a.expectReady) })
 	for _, n := range a.batch.Cfg.Nodes {
-		group.Go(func() error { return innode.WaitBooted(ctx, a.batch.Provider, a.batch.Nodes[n.Name]) })
+		group.Go(func() error { return a.batch.Nodes[n.Name].WaitBooted(ctx) })
 		if a.controlPlanesAdded() {
-			group.Go(func() error { return apiservers.WaitOwnAPI(ctx, a.batch.Provider, a.batch.Nodes[n.Name], nil) })
+			group.Go(func() error { return apiservers.WaitOwnAPI(ctx, a.batch.Nodes[n.Name], nil) })
 		}
 	}
 	return group.Wait()
@@ -190,10 +187,10 @@ func (a *addition) waitReady(ctx context.Context, step status.Step) error {
 // labelNodes labels the new nodes and creates RuntimeClasses for any OCI runtimes that they
 // introduce.
 func (a *addition) labelNodes(ctx context.Context) error {
-	if err := a.rendered.LabelNodes(ctx, a.api); err != nil {
+	if err := a.rendered.LabelNodes(ctx, a.locked.Cluster); err != nil {
 		return err
 	}
-	return change.ApplyRuntimeClasses(ctx, a.api.Dynamic, a.placed.Classes())
+	return a.locked.ApplyRuntimeClasses(ctx, a.placed.Classes())
 }
 
 // announce adds the new API servers to every node's API proxy and to the load balancer.
@@ -201,11 +198,11 @@ func (a *addition) announce(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return status.Skip("unchanged")
 	}
-	machines, err := cluster.Existing(ctx, a.batch.Provider, a.batch.Cfg.Name) // includes the new nodes
+	machines, err := cluster.Machines(ctx, a.batch.Env, a.batch.Cfg.Name) // includes the new nodes
 	if err != nil {
 		return err
 	}
-	return syncAPIServers(ctx, a.batch.Env, machines)
+	return syncAPIServers(ctx, machines)
 }
 
 // restoreAPIServers removes the new API servers from the nodes' proxies and the load balancer.
@@ -213,7 +210,7 @@ func (a *addition) restoreAPIServers(ctx context.Context) error {
 	if !a.controlPlanesAdded() {
 		return nil
 	}
-	return syncAPIServers(ctx, a.batch.Env, a.locked.Machines)
+	return syncAPIServers(ctx, a.locked.Machines)
 }
 
 // awaitCluster waits until the cluster is ready with its new nodes.
@@ -228,7 +225,7 @@ func (a *addition) record(ctx context.Context) error {
 		if n.Role == nodespec.RoleControlPlane {
 			marks = append(marks, nodespec.File{Path: nodespec.ReadyFile, Mode: 0o644, Data: []byte(a.batch.ID + "\n")})
 		}
-		if err := innode.PutFiles(ctx, a.batch.Provider, a.batch.Nodes[n.Name], marks...); err != nil {
+		if err := a.batch.Nodes[n.Name].PutFiles(ctx, marks...); err != nil {
 			return err
 		}
 	}

@@ -73,12 +73,12 @@ func TestWorkersAreAdded(t *testing.T) {
 			if machine.Labels[nodespec.LabelCreation] != first.Labels[nodespec.LabelCreation] {
 				t.Error("what removes the cluster does not remove it")
 			}
-			nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, machine)
+			nodeConf, err := machine.Config(t.Context())
 			if err != nil || nodeConf.Name != want || nodeConf.Role != nodespec.RoleWorker || len(nodeConf.APIServers) != 1 {
 				t.Errorf("%+v, %v", nodeConf, err)
 			}
 		}
-		if infos, err := cluster.LiveNodes(t.Context(), g.env.Provider, "c"); err != nil || len(infos) != 4 || len(g.members) != 1 {
+		if infos, err := cluster.LiveNodes(t.Context(), g.env, "c"); err != nil || len(infos) != 4 || len(g.members) != 1 {
 			t.Errorf("%d machines, %v, members %v", len(infos), err, g.members)
 		}
 		if len(g.machinesNow(t)) != 4 {
@@ -134,7 +134,7 @@ func TestAWorkerLikeAControlPlaneThatWasSwapped(t *testing.T) {
 	with := nodespec.ImageRepository + ":other"
 	clustertest.Hold(t, g.Fake, with, clustertest.Booted, nodespec.Manifest{Kubernetes: "v1.36.3", Runtimes: []string{"cri-o"}, Arch: runtime.GOARCH})
 	const first = "c-control-plane-1"
-	nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, g.machineOf(t, first))
+	nodeConf, err := g.machineOf(t, first).Config(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,10 +155,10 @@ func TestAWorkerLikeAControlPlaneThatWasSwapped(t *testing.T) {
 	}
 }
 
-func (g *growing) machineOf(t *testing.T, name string) provider.Node {
+func (g *growing) machineOf(t *testing.T, name string) cluster.Node {
 	t.Helper()
 	all := g.machinesNow(t)
-	i := slices.IndexFunc(all, func(n provider.Node) bool { return n.Name == name })
+	i := slices.IndexFunc(all, func(n cluster.Node) bool { return n.Name == name })
 	if i < 0 {
 		t.Fatalf("no machine %s", name)
 	}
@@ -184,7 +184,7 @@ func TestControlPlanesAreAdded(t *testing.T) {
 			servers = append(servers, netip.AddrPortFrom(n.Addrs[0], 6443).String())
 		}
 		for _, n := range g.controlPlanes(t) {
-			nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, n)
+			nodeConf, err := n.Config(t.Context())
 			if diff := cmp.Diff(servers, nodeConf.APIServers); err != nil || diff != "" {
 				t.Errorf("%s: %v %s", n.Name, err, diff)
 			}
@@ -419,9 +419,9 @@ func TestAddressesAreBelowThoseOfServices(t *testing.T) {
 		{"10.0.0.0/28", 7, 0},  // the last nodes already use part of the Service range
 	} {
 		p := netip.MustParsePrefix(tt.subnet)
-		a := &addition{locked: &change.Cluster{}, placed: &provision.Placed{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
+		a := &addition{locked: &change.Change{}, placed: &provision.Placed{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
 		for i := range tt.nodes {
-			n := provider.Node{Name: fmt.Sprint(i), Addrs: []netip.Addr{addrplan.NodeAddr(p, i)}}
+			n := cluster.Node{Node: provider.Node{Name: fmt.Sprint(i), Addrs: []netip.Addr{addrplan.NodeAddr(p, i)}}}
 			a.locked.Machines, a.existing = append(a.locked.Machines, n), append(a.existing, apiservers.Member{Node: n})
 		}
 		a.source.NodeConf.BalancerAddrs = addrplan.BalancerAddrs([]netip.Prefix{p}, tt.nodes, netip.Addr{})

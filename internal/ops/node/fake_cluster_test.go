@@ -85,7 +85,7 @@ func growBehind(t *testing.T, balancer string, nodes int, objects ...runtime.Obj
 		return true, nil, errors.New("ask again")
 	})
 	for _, n := range g.controlPlanes(t) {
-		g.join(n)
+		g.join(n.Node)
 	}
 	l.Fake.Handle = g.handle
 	g.env = l.Env(t, l)
@@ -113,18 +113,18 @@ func (g *growing) documents(t *testing.T) (cluster, kubelet string) {
 	return cluster, kubelet
 }
 
-func (g *growing) machinesNow(t *testing.T) []provider.Node {
+func (g *growing) machinesNow(t *testing.T) []cluster.Node {
 	t.Helper()
-	nodes, err := g.Nodes(t.Context(), provider.Selector{nodespec.LabelCluster: "c"})
+	nodes, err := g.env.Select(t.Context(), provider.Selector{nodespec.LabelCluster: "c"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return nodes
 }
 
-func (g *growing) controlPlanes(t *testing.T) []provider.Node {
+func (g *growing) controlPlanes(t *testing.T) []cluster.Node {
 	t.Helper()
-	return slices.DeleteFunc(g.machinesNow(t), func(n provider.Node) bool { return !cluster.IsControlPlane(n) })
+	return slices.DeleteFunc(g.machinesNow(t), func(n cluster.Node) bool { return !n.IsControlPlane() })
 }
 
 // join adds an etcd member for a control plane.
@@ -203,7 +203,7 @@ func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 	case line == "kluster-node await bootstrap":
 		return g.bootstrap(n)
 	case len(cmd.Args) > 2 && cmd.Args[1] == "api-servers":
-		nodeConf, err := cluster.NodeConf(ctx, g.env.Provider, n)
+		nodeConf, err := g.env.Attach(n).Config(ctx)
 		if err != nil {
 			return 1
 		}
@@ -299,7 +299,7 @@ func (g *growing) state(t *testing.T) string {
 	var lines []string
 	for _, n := range g.machinesNow(t) {
 		line := fmt.Sprint(n.Name, " ", n.State, " ", n.Addrs, " without kubelet: ", g.stopped(n.Name), " ")
-		if cluster.IsLoadBalancer(n) {
+		if n.IsLoadBalancer() {
 			config, err := g.Fake.ReadFile(n.Name, nodespec.LoadBalancerConfig)
 			if err != nil {
 				t.Fatal(err)
@@ -307,7 +307,7 @@ func (g *growing) state(t *testing.T) string {
 			backends, err := loadbalancer.Get("").Backends(config)
 			line += fmt.Sprint(backends, err)
 		} else {
-			nodeConf, err := cluster.NodeConf(t.Context(), g.env.Provider, n)
+			nodeConf, err := n.Config(t.Context())
 			line += fmt.Sprint(" ", nodeConf.APIServers, err)
 		}
 		lines = append(lines, line)

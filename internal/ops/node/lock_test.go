@@ -7,9 +7,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
-	"github.com/kluster-project/kluster/provider"
 )
 
 func TestStopAgainstNodeAdd(t *testing.T) {
@@ -61,7 +61,7 @@ func TestStopAgainstNodeAdd(t *testing.T) {
 }
 
 // lives returns the name and state of each node.
-func lives(nodes []provider.Node) []string {
+func lives(nodes []cluster.Node) []string {
 	var out []string
 	for _, n := range nodes {
 		out = append(out, n.Name+" "+string(n.State))

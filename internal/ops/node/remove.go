@@ -44,9 +44,9 @@ type Removed struct {
 
 // removal is the state of removing one node.
 type removal struct {
-	*change.Cluster
+	*change.Change
 	name     string
-	drainer  *drain.Node
+	drainer  *drain.Drain
 	existing []apiservers.Member
 	node     *apiservers.Member // nil if its container is gone
 
@@ -55,7 +55,7 @@ type removal struct {
 
 func (r *removal) turn() change.Turn[*removal] {
 	return change.Turn[*removal]{
-		Node: r.drainer, State: r, Title: "Removing " + r.name, Back: rollback,
+		Drain: r.drainer, State: r, Title: "Removing " + r.name, Back: rollback,
 		Check: r.check, Warn: r.warnOfCheckpoints,
 		Steps: []steps.Step[*removal]{
 			// Remove the node from the other nodes' API proxies and from the load balancer.
@@ -81,7 +81,7 @@ func (r *removal) turn() change.Turn[*removal] {
 // is killed, calling Remove again finishes the removal.
 func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Removed, verdict *workload.Verdict, err error) {
 	how := change.Options{Kind: changespec.Remove, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout, Removing: opt.Nodes}
-	verdict, err = change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) (err error) {
+	verdict, err = change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) (err error) {
 		machines := c.Machines
 		if err := checkRemovable(machines, opt.Nodes); err != nil {
 			return err
@@ -100,7 +100,7 @@ func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Re
 }
 
 // removeEach removes the nodes that are not in done yet, and appends their results to it.
-func removeEach(ctx context.Context, c *change.Cluster, done []Removed) ([]Removed, error) {
+func removeEach(ctx context.Context, c *change.Change, done []Removed) ([]Removed, error) {
 	if err := c.Begin(ctx); err != nil { // each turn checks the quorum, because the one before has changed it
 		return done, err
 	}
@@ -109,9 +109,9 @@ func removeEach(ctx context.Context, c *change.Cluster, done []Removed) ([]Remov
 		if slices.ContainsFunc(done, func(r Removed) bool { return r.Node == name }) {
 			continue
 		}
-		machine, _ := xslices.Find(c.Machines, func(n provider.Node) bool { return n.Name == name })
+		machine, _ := xslices.Find(c.Machines, func(n cluster.Node) bool { return n.Name == name })
 		machine.Name = name // also if its container is gone
-		removals = append(removals, &removal{Cluster: c, name: name, drainer: c.Node(machine)})
+		removals = append(removals, &removal{Change: c, name: name, drainer: c.Drain(machine)})
 	}
 
 	took, err := change.Roll(ctx, c, xslices.Map(removals, (*removal).turn))
@@ -124,7 +124,7 @@ func removeEach(ctx context.Context, c *change.Cluster, done []Removed) ([]Remov
 
 // clearForRemoval removes the nodes that a killed "kluster node add" left behind. It returns
 // results only for the nodes that the user has named.
-func clearForRemoval(ctx context.Context, c *change.Cluster) (done []Removed, err error) {
+func clearForRemoval(ctx context.Context, c *change.Change) (done []Removed, err error) {
 	ctx, cancel := c.Limit(ctx)
 	defer cancel()
 	began, machines := time.Now(), c.Machines
@@ -141,9 +141,9 @@ func clearForRemoval(ctx context.Context, c *change.Cluster) (done []Removed, er
 }
 
 // noteEvenLeft warns if removing control planes has left an even number of them.
-func noteEvenLeft(env *cluster.Env, name string, existing []provider.Node, gone []Removed) {
-	left := slices.DeleteFunc(slices.Clone(existing), func(n provider.Node) bool {
-		return !cluster.IsControlPlane(n) || slices.ContainsFunc(gone, func(r Removed) bool { return r.Node == n.Name })
+func noteEvenLeft(env *cluster.Env, name string, existing []cluster.Node, gone []Removed) {
+	left := slices.DeleteFunc(slices.Clone(existing), func(n cluster.Node) bool {
+		return !n.IsControlPlane() || slices.ContainsFunc(gone, func(r Removed) bool { return r.Node == n.Name })
 	})
 	changed := slices.ContainsFunc(gone, func(r Removed) bool { return r.Role == string(nodespec.RoleControlPlane) })
 	if note := evenNote(name, len(left)); changed && note != "" {
@@ -152,17 +152,17 @@ func noteEvenLeft(env *cluster.Env, name string, existing []provider.Node, gone 
 }
 
 // checkRemovable rejects removals that are not allowed even with --force.
-func checkRemovable(machines []provider.Node, names []string) error {
+func checkRemovable(machines []cluster.Node, names []string) error {
 	left := 0
 	for _, n := range machines {
 		named := slices.Contains(names, n.Name)
-		if named && cluster.IsLoadBalancer(n) {
+		if named && n.IsLoadBalancer() {
 			return &cluster.InputError{Err: fmt.Errorf("cannot remove %s: it is the cluster's API load balancer", n.Name)}
 		}
 		if named && cluster.PublishesAPI(n, machines) {
 			return &cluster.InputError{Err: fmt.Errorf("cannot remove %s: it publishes the API port on the host", n.Name)}
 		}
-		if !named && cluster.IsControlPlane(n) {
+		if !named && n.IsControlPlane() {
 			left++
 		}
 	}

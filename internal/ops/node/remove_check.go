@@ -9,21 +9,20 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // check verifies that the node can be removed safely.
 func (r *removal) check(ctx context.Context) (err error) {
-	if r.existing, err = apiservers.Members(ctx, r.Provider, r.Machines); err != nil {
+	if r.existing, err = apiservers.Members(ctx, r.Machines); err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(r.existing, func(n apiservers.Member) bool { return n.Name == r.name }); i >= 0 {
-		r.node, r.isControl = &r.existing[i], cluster.IsControlPlane(r.existing[i].Node)
-		r.drainer.Machine = r.node.Node
+		r.node, r.isControl = &r.existing[i], r.existing[i].IsControlPlane()
+		r.drainer.Node = r.node.Node
 	}
 	if r.isControl || r.node == nil { // if the container is gone, the role is unknown: assume control plane
-		others := slices.DeleteFunc(slices.Clone(r.Machines), func(n provider.Node) bool { return n.Name == r.name })
-		if err := apiservers.Unpaused(r.Options.Cluster, others); err != nil {
+		others := slices.DeleteFunc(slices.Clone(r.Machines), func(n cluster.Node) bool { return n.Name == r.name })
+		if err := apiservers.Unpaused(r.Name, others); err != nil {
 			return err
 		}
 		if err := r.findMember(ctx); err != nil {
@@ -41,9 +40,9 @@ func (r *removal) findMember(ctx context.Context) error {
 		if external, e := r.externalEtcd(ctx); e != nil || external {
 			return e
 		}
-		return cluster.PreconditionError(err, "start the control planes first: kluster start %s", r.Options.Cluster)
+		return cluster.PreconditionError(err, "start the control planes first: kluster start %s", r.Name)
 	}
-	_, r.isMember = members.Of(r.drainer.Machine)
+	_, r.isMember = members.Of(r.drainer.Node)
 	r.isControl = r.isControl || r.isMember
 	if r.node == nil && !r.isMember {
 		return r.checkNodeExists(ctx)
@@ -63,7 +62,7 @@ func (r *removal) externalEtcd(ctx context.Context) (external bool, err error) {
 
 // checkNodeExists returns a NotFoundError if the node has no Node object.
 func (r *removal) checkNodeExists(ctx context.Context) error {
-	_, err := r.drainer.Object(ctx)
+	_, err := r.NodeObject(ctx, r.name)
 	if apierrors.IsNotFound(err) {
 		return &cluster.NotFoundError{Kind: "node", Name: r.name, Known: cluster.NodeNames(apiservers.MachinesIn(r.existing))}
 	}

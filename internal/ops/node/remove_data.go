@@ -94,7 +94,7 @@ func (r *removal) warnOfCheckpoints(ctx context.Context) error {
 	if r.isControl && !r.isRunning() {
 		r.Reporter.Note("warning: any checkpoints that are stored on %s are deleted with it", r.name)
 	}
-	names, err := reset.Including(ctx, r.Env, r.Options.Cluster, r.node.Node)
+	names, err := reset.Including(ctx, r.Env, r.Name, r.node.Node)
 	switch {
 	case err != nil && ctx.Err() == nil:
 		r.Reporter.Note("warning: checkpoints that include %s are lost with it; %v", r.name, err)

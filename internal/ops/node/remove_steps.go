@@ -10,12 +10,10 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/etcdmembers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -27,14 +25,14 @@ func (r *removal) leaveAPI(ctx context.Context) error {
 	if !r.isControl {
 		return status.Skip("not needed for workers")
 	}
-	return apiservers.Set(ctx, r.Provider, r.others(), apiservers.Balancers(r.Machines), apiservers.Backends(r.others()))
+	return apiservers.Set(ctx, r.others(), apiservers.Balancers(r.Machines), apiservers.Backends(r.others()))
 }
 
 func (r *removal) returnToAPI(ctx context.Context) error {
 	if !r.isControl {
 		return nil
 	}
-	return syncAPIServers(ctx, r.Env, r.Machines)
+	return syncAPIServers(ctx, r.Machines)
 }
 
 // sweepTime is the timeout for the final cleanup in the API.
@@ -46,8 +44,8 @@ func (r *removal) stopServices(ctx context.Context) error {
 	if !r.isRunning() {
 		return status.Skip("the node is not running")
 	}
-	_ = clusterlock.MarkChanging(ctx, r.Provider, r.node.Node, changespec.Remove.Name) // ignore errors: a full disk must not block the removal
-	err := innode.Run(ctx, r.Provider, r.node.Node, "systemctl", "stop", "kubelet")
+	_ = clusterlock.MarkChanging(ctx, r.node.Node, changespec.Remove.Name) // ignore errors: a full disk must not block the removal
+	err := r.node.Run(ctx, "systemctl", "stop", "kubelet")
 	if err == nil && r.isControl {
 		err = r.stopControlPlane(ctx)
 	}
@@ -59,7 +57,7 @@ func (r *removal) stopServices(ctx context.Context) error {
 }
 
 func (r *removal) stopControlPlane(ctx context.Context) error {
-	runtime, err := cluster.RuntimeOf(ctx, r.Provider, r.node.Node)
+	runtime, err := r.node.Runtime(ctx)
 	if err != nil || runtime.InKubelet() { // a runtime built into the kubelet has stopped with it
 		return err
 	}
@@ -70,10 +68,10 @@ func (r *removal) startServices(ctx context.Context) error {
 	if !r.isRunning() {
 		return nil
 	}
-	if err := r.drainer.Do(ctx, "systemctl", "start", "kubelet"); err != nil {
+	if err := r.drainer.Node.Run(ctx, "systemctl", "start", "kubelet"); err != nil {
 		return err
 	}
-	return clusterlock.MarkChanging(ctx, r.Provider, r.node.Node, "")
+	return clusterlock.MarkChanging(ctx, r.node.Node, "")
 }
 
 // leaveEtcd removes the node's etcd member. Once started, it ignores cancellation, because the
@@ -87,7 +85,7 @@ func (r *removal) leaveEtcd(ctx context.Context, step status.Step) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
-	err := etcdmembers.Remove(ctx, r.Env, apiservers.MachinesIn(r.others()), r.drainer.Machine)
+	err := etcdmembers.Remove(ctx, apiservers.MachinesIn(r.others()), r.drainer.Node)
 	if err != nil && r.Force {
 		step.Note("could not remove the etcd member of %s (%v); run kluster node remove %s again once etcd has a quorum", r.name, err, r.name)
 		return nil
@@ -104,7 +102,7 @@ func (r *removal) removeMachine(ctx context.Context) error {
 	if r.node == nil {
 		return status.Skip("already removed")
 	}
-	sel := provider.Selector{nodespec.LabelCluster: r.Options.Cluster, nodespec.LabelNode: r.name}
+	sel := provider.Selector{nodespec.LabelCluster: r.Name, nodespec.LabelNode: r.name}
 	return r.Provider.Remove(ctx, sel)
 }
 
@@ -114,7 +112,7 @@ func (r *removal) sweep(ctx context.Context) error {
 	var errs []error
 	if r.isControl {
 		for _, lb := range apiservers.Balancers(r.Machines) {
-			errs = append(errs, apiservers.SettleBalancer(ctx, r.Provider, lb, "cut"))
+			errs = append(errs, apiservers.SettleBalancer(ctx, lb, "cut"))
 		}
 	}
 	bounded, cancel := context.WithTimeout(ctx, sweepTime)

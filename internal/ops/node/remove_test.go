@@ -259,9 +259,9 @@ func TestRemovalContinuesAfterEtcdMemberIsRemoved(t *testing.T) {
 
 // In a cluster with kind's node names, the first control plane publishes the API port.
 func TestRemoveNodeThatPublishesTheAPI(t *testing.T) {
-	machines := []provider.Node{{Name: "c-external-load-balancer", Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}}}
+	machines := []cluster.Node{{Node: provider.Node{Name: "c-external-load-balancer", Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleLoadBalancer)}}}}
 	for _, name := range []string{"c-control-plane", "c-control-plane2"} {
-		machines = append(machines, provider.Node{Name: name, Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleControlPlane)}})
+		machines = append(machines, cluster.Node{Node: provider.Node{Name: name, Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleControlPlane)}}})
 	}
 	machines[1].Ports = []provider.Port{{NodePort: nodespec.APIServerPort, HostPort: 40000}}
 	if err := checkRemovable(machines, []string{"c-control-plane"}); err == nil || !strings.Contains(err.Error(), "publishes the API") {

@@ -8,7 +8,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/provider"
 )
 
 const rollbackTimeout = 3 * time.Minute
@@ -28,10 +27,10 @@ func evenNote(name string, controlPlanes int) string {
 
 // syncAPIServers points the nodes' API proxies and the load balancer at the control planes in the
 // given list.
-func syncAPIServers(ctx context.Context, env *cluster.Env, machines []provider.Node) error {
-	members, err := apiservers.Members(ctx, env.Provider, machines)
+func syncAPIServers(ctx context.Context, machines []cluster.Node) error {
+	members, err := apiservers.Members(ctx, machines)
 	if err != nil {
 		return err
 	}
-	return apiservers.Set(ctx, env.Provider, members, apiservers.Balancers(machines), apiservers.Backends(members))
+	return apiservers.Set(ctx, members, apiservers.Balancers(machines), apiservers.Backends(members))
 }

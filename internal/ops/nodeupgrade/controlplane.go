@@ -11,7 +11,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
@@ -20,7 +19,7 @@ import (
 // version can assign new UIDs to static pods. It then restarts them, but only after it has reported
 // the node as Ready.
 func (n *Node) awaitControlPlane(ctx context.Context, step status.Step) error {
-	if !cluster.IsControlPlane(n.drain.Machine) {
+	if !n.drain.Node.IsControlPlane() {
 		return nil
 	}
 	step.Detail("control plane pods")
@@ -33,7 +32,7 @@ func (n *Node) awaitControlPlane(ctx context.Context, step status.Step) error {
 
 // checkControlPlane asks the kubelet, because the mirror pods may still describe the old pods.
 func (n *Node) checkControlPlane(ctx context.Context) error {
-	out, err := innode.Output(ctx, n.drain.Provider, n.drain.Machine, "kubectl", "--kubeconfig", cluster.AdminConf, "get", "--raw", "/api/v1/nodes/"+n.drain.Machine.Name+"/proxy/pods")
+	out, err := n.drain.Node.Output(ctx, "kubectl", "--kubeconfig", cluster.AdminConf, "get", "--raw", "/api/v1/nodes/"+n.drain.Node.Name+"/proxy/pods")
 	if err != nil {
 		return err
 	}

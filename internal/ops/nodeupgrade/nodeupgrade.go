@@ -18,7 +18,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/cri"
@@ -47,15 +46,14 @@ func (p Plan) isWayBack() bool { return p.To == p.From }
 
 // Node holds the state of one node's upgrade.
 type Node struct {
-	drain     *drain.Node
-	plan      Plan
-	balancers []provider.Node
-	started   time.Time // when the kubelet was last restarted
+	drain   *drain.Drain
+	plan    Plan
+	started time.Time // when the kubelet was last restarted
 }
 
-// New returns the upgrade of one of a cluster's machines.
-func New(n *drain.Node, plan Plan, machines []provider.Node) *Node {
-	return &Node{drain: n, plan: plan, balancers: apiservers.Balancers(machines)}
+// New returns the upgrade of a node.
+func New(n *drain.Drain, plan Plan) *Node {
+	return &Node{drain: n, plan: plan}
 }
 
 // Steps upgrades a node that is out of the load balancer.
@@ -83,14 +81,14 @@ func Commit() []steps.Step[*Node] {
 
 // RestoreKubelet starts the kubelet that a control plane node had before a failed upgrade, and waits for its API
 // server. After a reboot, the API is down if the new kubelet does not start.
-func RestoreKubelet(ctx context.Context, n *drain.Node) error {
-	if err := imageparts.Restore(ctx, n.Env, n.Machine); err != nil {
+func RestoreKubelet(ctx context.Context, n cluster.Node) error {
+	if err := imageparts.Restore(ctx, n); err != nil {
 		return err
 	}
-	if err := n.Do(ctx, "systemctl", "restart", "kubelet"); err != nil {
+	if err := n.Run(ctx, "systemctl", "restart", "kubelet"); err != nil {
 		return err
 	}
-	return apiservers.WaitOwnAPI(ctx, n.Provider, n.Machine, nil)
+	return apiservers.WaitOwnAPI(ctx, n, nil)
 }
 
 // IsDue reports whether a node needs an upgrade to a version. A half-upgraded node does, because the new
@@ -101,7 +99,7 @@ func IsDue(installed nodespec.Manifest, to string) bool {
 
 // Finish completes an upgrade that was interrupted at any step.
 func (n *Node) Finish(ctx context.Context, step status.Step) error {
-	installed, err := imageparts.Manifest(ctx, n.drain.Env, n.drain.Machine)
+	installed, err := imageparts.Manifest(ctx, n.drain.Node)
 	if err != nil {
 		return err
 	}
@@ -116,8 +114,8 @@ func (n *Node) isHAControlPlane() bool { return n.drain.IsHAControlPlane() }
 // disconnectClients closes the load balancer's connections to the node, because its API server accepts
 // requests without answering them while kubeadm restarts the local etcd.
 func (n *Node) disconnectClients(ctx context.Context) error {
-	return xslices.Parallel(ctx, n.balancers, func(ctx context.Context, lb provider.Node) error {
-		return apiservers.SettleBalancer(ctx, n.drain.Provider, lb, "cut")
+	return xslices.Parallel(ctx, apiservers.Balancers(n.drain.Machines), func(ctx context.Context, lb cluster.Node) error {
+		return apiservers.SettleBalancer(ctx, lb, "cut")
 	})
 }
 
@@ -125,20 +123,20 @@ func (n *Node) disconnectClients(ctx context.Context) error {
 // Otherwise, the kubelet would not start static pods while the local server restarts. kubeadm later
 // switches the kubelet back.
 func (n *Node) useAnyAPIServer(ctx context.Context) error {
-	nodeConf, err := cluster.NodeConf(ctx, n.drain.Provider, n.drain.Machine)
+	nodeConf, err := n.drain.Node.Config(ctx)
 	if err != nil {
 		return err
 	}
 	server := fmt.Sprintf("s|server: .*|server: https://%s:%d|", nodeConf.APIHost, nodespec.APIPort)
-	if err := n.drain.Do(ctx, "sed", "-i", server, nodespec.KubeletConf); err != nil {
+	if err := n.drain.Node.Run(ctx, "sed", "-i", server, nodespec.KubeletConf); err != nil {
 		return err
 	}
-	return n.drain.Do(ctx, "systemctl", "restart", "kubelet")
+	return n.drain.Node.Run(ctx, "systemctl", "restart", "kubelet")
 }
 
 func (n *Node) replace(ctx context.Context) error {
 	layers := xslices.Map(n.plan.Layers, func(id string) nodeimages.Layer { return nodeimages.Layer{DiffID: id} })
-	return imageparts.Replace(ctx, n.drain.Env, n.drain.Machine, &nodeimages.Parts{Layers: layers})
+	return imageparts.Replace(ctx, n.drain.Node, &nodeimages.Parts{Layers: layers})
 }
 
 func (n *Node) takesClusterBack() bool { return n.plan.First && n.plan.isWayBack() }
@@ -149,7 +147,7 @@ func (n *Node) restoreCoreDNS(ctx context.Context) error {
 	if !found {
 		return nil
 	}
-	return n.drain.Do(ctx, "kubectl", "--kubeconfig", nodespec.AdminConf, "--namespace", "kube-system",
+	return n.drain.Node.Run(ctx, "kubectl", "--kubeconfig", nodespec.AdminConf, "--namespace", "kube-system",
 		"set", "image", "deployments", "--selector", "k8s-app=kube-dns", "coredns="+image)
 }
 
@@ -160,7 +158,7 @@ func (n *Node) upgrade(ctx context.Context) error {
 // kubeadm runs "kubeadm upgrade" in the node. It uses flock to wait for any kubeadm process that a
 // killed upgrade left running.
 func (n *Node) kubeadm(ctx context.Context, to string, back bool) error {
-	config, err := innode.ReadFile(ctx, n.drain.Provider, n.drain.Machine.ID, nodespec.KubeadmFile)
+	config, err := n.drain.Node.ReadFile(ctx, nodespec.KubeadmFile)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return err
 	}
@@ -168,17 +166,17 @@ func (n *Node) kubeadm(ctx context.Context, to string, back bool) error {
 	if err != nil {
 		return err
 	}
-	env, err := innode.Environment(ctx, n.drain.Provider, n.drain.Machine)
+	env, err := n.drain.Node.Environment(ctx)
 	if err != nil {
 		return err
 	}
 	command = kubeadm.WithoutProxyLogins(command, env)
-	conf, err := cluster.NodeConf(ctx, n.drain.Provider, n.drain.Machine)
+	conf, err := n.drain.Node.Config(ctx)
 	if err != nil {
 		return err
 	}
 
-	if cluster.IsControlPlane(n.drain.Machine) && !conf.KubeadmDefaults {
+	if n.drain.Node.IsControlPlane() && !conf.KubeadmDefaults {
 		runtime, err := cri.Get(conf.Runtime)
 		if err != nil {
 			return err
@@ -186,7 +184,7 @@ func (n *Node) kubeadm(ctx context.Context, to string, back bool) error {
 		end := n.drain.HurryStaticPods(ctx, runtime)
 		defer end()
 	}
-	return n.drain.Do(ctx, append([]string{"flock", "/run/kluster-upgrade"}, command...)...)
+	return n.drain.Node.Run(ctx, append([]string{"flock", "/run/kluster-upgrade"}, command...)...)
 }
 
 func (n *Node) startNewKubelet(ctx context.Context) error { return n.restartKubelet(ctx, n.plan.To) }
@@ -197,13 +195,13 @@ func (n *Node) restartKubelet(ctx context.Context, version string) error {
 		return err
 	}
 	n.started = time.Now()
-	return n.drain.Do(ctx, "systemctl", "restart", "kubelet")
+	return n.drain.Node.Run(ctx, "systemctl", "restart", "kubelet")
 }
 
 // setFeatureGates sets the kubelet feature gates that the container runtime needs with the given
 // Kubernetes version.
 func (n *Node) setFeatureGates(ctx context.Context, version string) error {
-	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
+	runtime, err := n.drain.Node.Runtime(ctx)
 	if err != nil || len(runtime.FeatureGates) == 0 {
 		return err
 	}
@@ -212,18 +210,18 @@ func (n *Node) setFeatureGates(ctx context.Context, version string) error {
 		return err
 	}
 	if runtime.HasExpiredGates(version) { // the agent writes the gates again when the node boots
-		if err := agentclient.TakeOver(ctx, n.drain.Env, n.drain.Machine); err != nil {
+		if err := agentclient.TakeOver(ctx, n.drain.Node); err != nil {
 			return err
 		}
 	}
 	if text == nil {
-		return n.drain.Do(ctx, "rm", "-f", nodespec.RuntimeDropIn)
+		return n.drain.Node.Run(ctx, "rm", "-f", nodespec.RuntimeDropIn)
 	}
-	if err := innode.PutFiles(ctx, n.drain.Provider, n.drain.Machine, nodespec.File{Path: nodespec.RuntimeDropIn, Mode: 0o644, Data: text}); err != nil {
+	if err := n.drain.Node.PutFiles(ctx, nodespec.File{Path: nodespec.RuntimeDropIn, Mode: 0o644, Data: text}); err != nil {
 		return err
 	}
 	// Add the --config-dir flag, which is missing on nodes that had no drop-in files.
-	return n.drain.Do(ctx, "sed", "-i", `/--config-dir=/! s|"$| --config-dir=`+nodespec.KubeletDropIns+`"|`, "/var/lib/kubelet/kubeadm-flags.env")
+	return n.drain.Node.Run(ctx, "sed", "-i", `/--config-dir=/! s|"$| --config-dir=`+nodespec.KubeletDropIns+`"|`, "/var/lib/kubelet/kubeadm-flags.env")
 }
 
 func (n *Node) await(ctx context.Context, step status.Step) error {
@@ -245,7 +243,7 @@ func (n *Node) awaitVersion(ctx context.Context, step status.Step, version strin
 // rollBack restores the previous version on the node and in the cluster-wide configuration. etcd is
 // not downgraded, because an older version may not be able to read the data.
 func (n *Node) rollBack(ctx context.Context) error {
-	if err := imageparts.Restore(ctx, n.drain.Env, n.drain.Machine); err != nil {
+	if err := imageparts.Restore(ctx, n.drain.Node); err != nil {
 		return err
 	}
 	// The kubelet is restarted twice: before kubeadm, which needs it to start the static pods, and
@@ -268,13 +266,13 @@ func (n *Node) rollBack(ctx context.Context) error {
 
 // pinImages pins the new version's images, so that "crictl rmi --prune" does not remove them.
 func (n *Node) pinImages(ctx context.Context) error {
-	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
+	runtime, err := n.drain.Node.Runtime(ctx)
 	if err != nil || runtime.PinCommand == nil {
 		return err
 	}
-	return n.drain.Do(ctx, slices.Concat(runtime.PinCommand, n.plan.Images)...)
+	return n.drain.Node.Run(ctx, slices.Concat(runtime.PinCommand, n.plan.Images)...)
 }
 
 func (n *Node) record(ctx context.Context) error {
-	return imageparts.Keep(ctx, n.drain.Env, n.drain.Machine, n.plan.Manifest)
+	return imageparts.Keep(ctx, n.drain.Node, n.plan.Manifest)
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/ops/cleanup"
 	"github.com/kluster-project/kluster/internal/ops/create"
@@ -63,7 +62,7 @@ type engine struct {
 }
 
 func (e *engine) creations(ctx context.Context, name string) ([]string, error) {
-	return cluster.ValuesOf(ctx, e.env.Provider, provider.Selector{nodespec.LabelCluster: name}, nodespec.LabelCreation)
+	return cluster.ValuesOf(ctx, e.env, provider.Selector{nodespec.LabelCluster: name}, nodespec.LabelCreation)
 }
 
 func (e *engine) create(ctx context.Context, cfg *clusterconfig.Cluster, creation string, timeout time.Duration) error {
@@ -85,7 +84,7 @@ func (e *engine) reset(ctx context.Context, name string, opt resetOptions) error
 		OtherBuild: opt.otherBuild,
 		AnyData:    opt.reuse,
 		AwaitLoad: func(ctx context.Context, step status.Step) error {
-			machines, err := cluster.Machines(ctx, e.env.Provider, name)
+			machines, err := cluster.Machines(ctx, e.env, name)
 			if err != nil {
 				return err
 			}
@@ -144,7 +143,7 @@ func (e *engine) kubeconfig(ctx context.Context, name string, known []byte) ([]b
 	if known != nil && access.Machine == "" && !access.SSH && e.env.HostCluster() == nil {
 		return known, nil
 	}
-	return apiaccess.Kubeconfig(ctx, e.env, name, false)
+	return cluster.Kubeconfig(ctx, e.env, name, false)
 }
 
 func (e *engine) canPause() bool { return provider.Lacks(e.env.Provider.Abilities().Pauser) == nil }

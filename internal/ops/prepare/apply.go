@@ -70,7 +70,7 @@ func (r *run) kubectlApplyWith(ctx context.Context, objects []object, flags ...s
 	for _, o := range objects {
 		in.Write(encode.JSON(o.content.Object))
 	}
-	err = r.env.Provider.Exec(ctx, r.controlPlane().ID, provider.Command{
+	err = r.controlPlane().Exec(ctx, provider.Command{
 		Args:  append([]string{"kubectl", "--kubeconfig", cluster.AdminConf, "apply", "-o", "name", "-f", "-"}, flags...),
 		Stdin: &in, Stdout: &out, Stderr: &stderr,
 	})

@@ -18,7 +18,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/load"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Job holds the validated images, charts and manifests to install into a cluster.
@@ -35,7 +34,7 @@ type Job struct {
 // Target is the cluster to prepare.
 type Target struct {
 	// Nodes are the nodes to load images into. They must include a control plane, to run kubectl.
-	Nodes   []provider.Node
+	Nodes   []cluster.Node
 	Client  kubernetes.Interface
 	Dynamic dynamic.Interface
 	// Kubeconfig gives Helm access to the cluster from the host.
@@ -131,8 +130,8 @@ type run struct {
 	installed []object
 }
 
-func (r *run) controlPlane() provider.Node {
-	return r.Nodes[slices.IndexFunc(r.Nodes, cluster.IsControlPlane)]
+func (r *run) controlPlane() cluster.Node {
+	return r.Nodes[slices.IndexFunc(r.Nodes, cluster.Node.IsControlPlane)]
 }
 
 // Run prepares a cluster, and returns when its objects are ready or ctx is done. docs/prepare.md has

@@ -25,6 +25,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -143,7 +144,7 @@ func (c *fakeCluster) run(t *testing.T, spec v1alpha1.Prepare) error {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	return job.Run(ctx, Target{
-		Nodes:  []provider.Node{{Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleControlPlane)}}},
+		Nodes:  []cluster.Node{{Node: provider.Node{Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleControlPlane)}}}},
 		Client: client, Dynamic: c.api, Kubeconfig: []byte("the kubeconfig"),
 	}, status.Discard)
 }

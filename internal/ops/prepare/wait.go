@@ -14,7 +14,7 @@ import (
 )
 
 // Await waits for the conditions in prepare.wait, in a cluster with the given nodes.
-func Await(ctx context.Context, env *cluster.Env, nodes []provider.Node, waits []v1alpha1.Wait, step status.Step) error {
+func Await(ctx context.Context, env *cluster.Env, nodes []cluster.Node, waits []v1alpha1.Wait, step status.Step) error {
 	r := &run{Job: &Job{env: env}, Target: Target{Nodes: nodes}, step: step}
 	return r.waitForAll(ctx, waits)
 }
@@ -44,7 +44,7 @@ func (r *run) waitFor(ctx context.Context, w v1alpha1.Wait) error {
 		why := "no response"
 		for {
 			var stderr strings.Builder
-			err := r.env.Provider.Exec(ctx, r.controlPlane().ID, provider.Command{Args: args, Stderr: &stderr})
+			err := r.controlPlane().Exec(ctx, provider.Command{Args: args, Stderr: &stderr})
 			if err == nil {
 				return nil
 			}

@@ -14,7 +14,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/addrplan"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -49,7 +48,11 @@ const (
 func EnsureRegistry(ctx context.Context, env *cluster.Env, clusterName string) (err error) {
 	step := env.Reporter.Step("Starting the test image registry", 0)
 	defer func() { step.End(err) }()
-	nodes, f, err := cluster.MachinesOf(ctx, env.Provider, clusterName)
+	c, err := cluster.Open(ctx, env, clusterName)
+	if err != nil {
+		return err
+	}
+	f, err := c.Facts(ctx)
 	if err != nil {
 		return err
 	}
@@ -66,7 +69,7 @@ func EnsureRegistry(ctx context.Context, env *cluster.Env, clusterName string) (
 	if err != nil {
 		return err
 	}
-	r := registry{env: env, cluster: clusterName, nodes: nodes, facts: f, images: images}
+	r := registry{env: env, cluster: clusterName, nodes: c.Machines, facts: f, images: images}
 	if err := r.ensure(ctx); err != nil {
 		return fmt.Errorf("starting the registry for cluster %q: %w", clusterName, err)
 	}
@@ -92,18 +95,18 @@ func pulledImages(kubernetes string) ([]string, error) {
 type registry struct {
 	env     *cluster.Env
 	cluster string
-	nodes   []provider.Node // the cluster's nodes, excluding the registry
+	nodes   []cluster.Node // the cluster's nodes, excluding the registry
 	facts   cluster.Facts
 	images  nodeimages.Archive
 }
 
 // ensure creates the registry unless an existing one serves the same images.
 func (r *registry) ensure(ctx context.Context) error {
-	had, err := r.env.Provider.Nodes(ctx, r.selector())
+	had, err := r.env.Select(ctx, r.selector())
 	if err != nil {
 		return err
 	}
-	same := func(n provider.Node) bool { return n.Labels[registryLabel] == r.images.Digest() }
+	same := func(n cluster.Node) bool { return n.Labels[registryLabel] == r.images.Digest() }
 	if i := slices.IndexFunc(had, same); i >= 0 {
 		if err := r.env.Provider.StartNode(ctx, had[i].ID); err != nil {
 			return err
@@ -126,7 +129,7 @@ func (r *registry) selector() provider.Selector {
 func (r *registry) create(ctx context.Context) (err error) {
 	labels := cluster.LabelsOfCreate(r.nodes[0])
 	labels[registryLabel], labels[nodespec.LabelRole], labels[nodespec.LabelNode] = r.images.Digest(), string(nodespec.RoleRegistry), Name(r.cluster)
-	node, err := r.env.Provider.CreateNode(ctx, provider.NodeSpec{
+	node, err := r.env.CreateNode(ctx, provider.NodeSpec{
 		Name: Name(r.cluster), Image: r.nodes[0].Image, Labels: labels,
 		Network: r.facts.NetworkOf(r.cluster), Addrs: r.addrs(), Restart: true, Confined: true, Ephemeral: r.facts.Ephemeral,
 		Command: []string{"sh", "-c", fmt.Sprintf("%[1]s await file %[2]s && exec %[1]s registry %[3]s :%[4]d", nodespec.NodeBinary, filledFile, ImagesDir, registryPort)},
@@ -147,7 +150,7 @@ func (r *registry) create(ctx context.Context) (err error) {
 
 // fill starts the registry's container and then copies the images into it. The order matters when
 // nodes run as pods, because files can be copied only into a running pod.
-func (r *registry) fill(ctx context.Context, n provider.Node) error {
+func (r *registry) fill(ctx context.Context, n cluster.Node) error {
 	if err := r.env.Provider.StartNode(ctx, n.ID); err != nil {
 		return err
 	}
@@ -156,28 +159,28 @@ func (r *registry) fill(ctx context.Context, n provider.Node) error {
 	if err := r.env.Provider.CopyTo(ctx, n.ID, ImagesDir, stream); err != nil {
 		return err
 	}
-	if err := innode.PutFiles(ctx, r.env.Provider, n, nodespec.File{Path: filledFile, Mode: 0o644}); err != nil {
+	if err := n.PutFiles(ctx, nodespec.File{Path: filledFile, Mode: 0o644}); err != nil {
 		return err
 	}
 	return r.awaitReady(ctx, n)
 }
 
 // awaitReady waits until the registry is reachable from a node.
-func (r *registry) awaitReady(ctx context.Context, n provider.Node) error {
-	i := slices.IndexFunc(r.nodes, cluster.RunsContainers)
+func (r *registry) awaitReady(ctx context.Context, n cluster.Node) error {
+	i := slices.IndexFunc(r.nodes, cluster.Node.RunsContainers)
 	if i < 0 {
 		return errors.New("no node of the cluster is running")
 	}
-	return WaitForRegistry(ctx, r.env, r.nodes[i], r.url(), func(ctx context.Context) error { return r.checkRunning(ctx, n) })
+	return WaitForRegistry(ctx, r.nodes[i], r.url(), func(ctx context.Context) error { return r.checkRunning(ctx, n) })
 }
 
 // WaitForRegistry waits until the registry at url is reachable from node. It stops early if
 // checkRunning returns an error.
-func WaitForRegistry(ctx context.Context, env *cluster.Env, node provider.Node, url string, checkRunning func(context.Context) error) error {
+func WaitForRegistry(ctx context.Context, node cluster.Node, url string, checkRunning func(context.Context) error) error {
 	ask := []string{"curl", "--silent", "--show-error", "--fail", "--max-time", "2", "--noproxy", "*", url + "/v2/"}
 	var last error
 	err := wait.PollUntilContextTimeout(ctx, registryPoll, registryTimeout, true, func(ctx context.Context) (bool, error) {
-		if last = env.Provider.Exec(ctx, node.ID, provider.Command{Args: ask}); last == nil {
+		if last = node.Exec(ctx, provider.Command{Args: ask}); last == nil {
 			return true, nil
 		}
 		return false, checkRunning(ctx)
@@ -192,12 +195,12 @@ func WaitForRegistry(ctx context.Context, env *cluster.Env, node provider.Node, 
 }
 
 // checkRunning fails if the registry has exited. The error includes its last log line.
-func (r *registry) checkRunning(ctx context.Context, n provider.Node) error {
-	now, err := r.env.Provider.Nodes(ctx, r.selector())
+func (r *registry) checkRunning(ctx context.Context, n cluster.Node) error {
+	now, err := r.env.Select(ctx, r.selector())
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(now, func(o provider.Node) bool { return o.ID == n.ID })
+	i := slices.IndexFunc(now, func(o cluster.Node) bool { return o.ID == n.ID })
 	if i >= 0 && now[i].State == provider.StateRunning {
 		return nil
 	}
@@ -217,7 +220,7 @@ func (r *registry) addrs() []netip.Addr {
 	var addrs []netip.Addr
 	for _, p := range r.facts.Subnets {
 		addr := addrplan.BalancerRange(p).Addr().Prev()
-		if slices.ContainsFunc(r.nodes, func(n provider.Node) bool { return slices.Contains(n.Addrs, addr) }) || addr == addrplan.NodeAddr(p, -1) {
+		if slices.ContainsFunc(r.nodes, func(n cluster.Node) bool { return slices.Contains(n.Addrs, addr) }) || addr == addrplan.NodeAddr(p, -1) {
 			return nil
 		}
 		addrs = append(addrs, addr)
@@ -237,5 +240,5 @@ func (r *registry) url() string {
 // mirror configures the registry as a mirror on the nodes.
 func (r *registry) mirror(ctx context.Context) error {
 	list := []nodespec.Mirror{{Of: mirroredRegistry, Endpoints: []string{r.url()}}}
-	return SetMirrors(ctx, r.env, r.nodes, nodespec.MirrorsOfCluster, list)
+	return SetMirrors(ctx, r.nodes, nodespec.MirrorsOfCluster, list)
 }

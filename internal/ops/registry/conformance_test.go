@@ -30,7 +30,8 @@ func withRegistry(t *testing.T, digest string) (*providertest.Provider, *registr
 func registryOn(t *testing.T, p *providertest.Provider, digest string) *registry {
 	t.Helper()
 	env := clustertest.Env(t, p)
-	nodes, f, err := cluster.MachinesOf(t.Context(), env.Provider, "c")
+	nodes := clustertest.Open(t, env).Machines
+	f, err := cluster.FactsOf(nodes)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -187,9 +188,9 @@ func TestMirrorsOfAStoppedNode(t *testing.T) {
 		t.Errorf("a command ran in %s", n.Name)
 		return 1
 	}
-	worker := r.nodes[slices.IndexFunc(r.nodes, func(n provider.Node) bool { return n.Name == "c-worker-1" })]
+	worker := r.nodes[slices.IndexFunc(r.nodes, func(n cluster.Node) bool { return n.Name == "c-worker-1" })]
 	worker.State = provider.StateStopped
-	if err := SetMirrors(t.Context(), r.env, []provider.Node{worker}, nodespec.MirrorsOfUser, nil); err != nil {
+	if err := SetMirrors(t.Context(), []cluster.Node{worker}, nodespec.MirrorsOfUser, nil); err != nil {
 		t.Fatal(err)
 	}
 	if text, err := p.ReadFile("c-worker-1", nodespec.MirrorsDir+"/20-user.json"); err != nil || string(text) != "[]\n" {
@@ -206,7 +207,7 @@ func TestRegistryAddresses(t *testing.T) {
 		{"fd00:1::/64,172.28.0.0/24", "fd00:1::2", "http://[fd00:1::ffff:feff]:5000"},
 		{"172.28.0.0/29", "172.28.0.3", "http://c-registry:5000"},
 	} {
-		r.facts.Subnets, r.nodes = nil, []provider.Node{{Addrs: []netip.Addr{netip.MustParseAddr(tc.node)}}}
+		r.facts.Subnets, r.nodes = nil, []cluster.Node{{Node: provider.Node{Addrs: []netip.Addr{netip.MustParseAddr(tc.node)}}}}
 		for _, s := range strings.Split(tc.subnets, ",") {
 			r.facts.Subnets = append(r.facts.Subnets, netip.MustParsePrefix(s))
 		}

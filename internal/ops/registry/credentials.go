@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -72,11 +71,11 @@ func SecretFiles(auths map[string]Auth) ([]nodespec.File, error) {
 // cluster. If registries is empty, it refreshes the credentials that the nodes already have. It
 // returns the updated registries. Kubelets pick up the change within five minutes.
 func SetCredentials(ctx context.Context, env *cluster.Env, name string, registries []string) ([]string, error) {
-	nodes, err := cluster.Existing(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
-	had, err := nodeSecrets(ctx, env, nodes)
+	had, err := nodeSecrets(ctx, c.Machines)
 	if err != nil {
 		return nil, err
 	}
@@ -101,8 +100,8 @@ func SetCredentials(ctx context.Context, env *cluster.Env, name string, registri
 	for key, auth := range given {
 		auths[key] = encode.JSON(auth)
 	}
-	err = eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		return innode.PutFiles(ctx, env.Provider, n, had[n.Name].with(auths))
+	err = eachNode(ctx, c.Machines, func(ctx context.Context, n cluster.Node) error {
+		return n.PutFiles(ctx, had[n.Name].with(auths))
 	})
 	if err != nil {
 		return nil, err
@@ -133,10 +132,10 @@ type secretsFile struct {
 }
 
 // nodeSecrets returns each node's credentials file, keyed by node name.
-func nodeSecrets(ctx context.Context, env *cluster.Env, nodes []provider.Node) (map[string]secretsFile, error) {
+func nodeSecrets(ctx context.Context, nodes []cluster.Node) (map[string]secretsFile, error) {
 	all := map[string]secretsFile{}
 	for _, n := range nodes {
-		text, err := innode.ReadFile(ctx, env.Provider, n.ID, cluster.PullSecrets)
+		text, err := n.ReadFile(ctx, cluster.PullSecrets)
 		if errors.Is(err, provider.ErrNotFound) {
 			continue
 		}
@@ -179,12 +178,12 @@ func whyUnusable(c provider.Credentials) string {
 
 // HideSecrets registers the nodes' registry credentials for redaction from exported logs.
 // Unreachable nodes are skipped, since no logs can be read from them either.
-func HideSecrets(ctx context.Context, env *cluster.Env, nodes []provider.Node) {
+func HideSecrets(ctx context.Context, nodes []cluster.Node) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.InspectTimeout)
 	defer cancel()
-	_ = eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
+	_ = eachNode(ctx, nodes, func(ctx context.Context, n cluster.Node) error {
 		var found DockerConfig
-		text, err := innode.ReadFile(ctx, env.Provider, n.ID, cluster.PullSecrets)
+		text, err := n.ReadFile(ctx, cluster.PullSecrets)
 		if err != nil || json.Unmarshal(text, &found) != nil {
 			return nil //nolint:nilerr // a user-written file may have any format
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/redact"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -69,7 +68,7 @@ func TestUsersOwnSecretsStay(t *testing.T) {
 	p.Auth = map[string]provider.Credentials{"r.example": {Username: "me", Password: "new"}}
 	lay := func(text string) {
 		t.Helper()
-		archive, err := innode.TarOf([]nodespec.File{{Path: cluster.PullSecrets, Mode: 0o600, Data: []byte(text)}}, time.Now())
+		archive, err := cluster.TarOf([]nodespec.File{{Path: cluster.PullSecrets, Mode: 0o600, Data: []byte(text)}}, time.Now())
 		if err == nil {
 			err = p.CopyTo(t.Context(), "c-worker-1", "/", archive)
 		}
@@ -98,14 +97,14 @@ func TestSecretsOfNodesAreHidden(t *testing.T) {
 	p := clustertest.EngineWith(t, "var/lib/kubelet/none")
 	clustertest.Running(t, p, "c")
 	env := clustertest.Env(t, p)
-	nodes, err := cluster.Machines(t.Context(), env.Provider, "c")
+	nodes, err := cluster.Machines(t.Context(), env, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
 	file := nodespec.File{Path: cluster.PullSecrets, Mode: 0o600, Data: []byte(`{"auths":{"r.example":{"auth":"bWU6b25seS1pbi10aGUtbm9kZQ=="},"o.example":{"password":"other-form"}}}`)}
 	for i, text := range [][]byte{file.Data, []byte("{")} {
 		file.Data = text
-		archive, err := innode.TarOf([]nodespec.File{file}, time.Now())
+		archive, err := cluster.TarOf([]nodespec.File{file}, time.Now())
 		if err == nil {
 			err = p.CopyTo(t.Context(), nodes[i].ID, "/", archive)
 		}
@@ -113,7 +112,7 @@ func TestSecretsOfNodesAreHidden(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	HideSecrets(t.Context(), env, nodes)
+	HideSecrets(t.Context(), nodes)
 	if text := string(redact.Text([]byte("only-in-the-node bWU6b25seS1pbi10aGUtbm9kZQ== other-form"))); text != "(redacted) (redacted) (redacted)" {
 		t.Errorf("a bundle would show %s", text)
 	}

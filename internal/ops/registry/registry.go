@@ -19,10 +19,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -94,7 +92,7 @@ func Connect(ctx context.Context, env *cluster.Env, clusterName string, names []
 	if err := provider.Lacks(env.Provider.Abilities().Connector); err != nil {
 		return nil, err
 	}
-	nodes, err := cluster.Existing(ctx, env.Provider, clusterName)
+	c, err := cluster.Open(ctx, env, clusterName)
 	if err != nil {
 		return nil, err
 	}
@@ -105,59 +103,58 @@ func Connect(ctx context.Context, env *cluster.Env, clusterName string, names []
 	if len(infos) == 0 {
 		return nil, failure.New("no registries found", failure.Hint("create one: kluster registry create"), failure.Exit(failure.CodeUsage))
 	}
-	return forEach(ctx, env, clusterName, nodes, infos, "connecting %s to cluster %q: %w", connectRegistry)
+	return forEach(ctx, c, infos, "connecting %s to cluster %q: %w", connectRegistry)
 }
 
 // forEach runs the callback for each registry and then updates the nodes' mirrors. It returns the
 // names of the registries for which the callback succeeded.
 func forEach(
-	ctx context.Context, env *cluster.Env, name string, nodes []provider.Node, infos []registryserver.Info,
-	failed string, do func(context.Context, *cluster.Env, string, registryserver.Spec, []provider.Node) error,
+	ctx context.Context, c *cluster.Cluster, infos []registryserver.Info,
+	failed string, do func(context.Context, *cluster.Cluster, registryserver.Spec) error,
 ) (done []string, err error) {
 	if slices.ContainsFunc(infos, func(i registryserver.Info) bool { return !i.Spec.IsCache() }) { // the local registry needs the API server for its ConfigMap
-		if err := clusterstate.Check(ctx, env.Provider, name, []clusterstate.State{clusterstate.Degraded, clusterstate.Creating, clusterstate.Incomplete, clusterstate.Locked}); err != nil {
+		if err := clusterstate.Check(ctx, c.Env, c.Name, []clusterstate.State{clusterstate.Degraded, clusterstate.Creating, clusterstate.Incomplete, clusterstate.Locked}); err != nil {
 			return nil, err
 		}
 	}
 	for _, i := range infos {
-		step := env.Reporter.Step(i.Name, 0)
-		err := do(ctx, env, name, i.Spec, nodes)
+		step := c.Reporter.Step(i.Name, 0)
+		err := do(ctx, c, i.Spec)
 		step.End(err)
 		if err != nil {
-			return done, fmt.Errorf(failed, i.Name, name, err)
+			return done, fmt.Errorf(failed, i.Name, c.Name, err)
 		}
 		done = append(done, i.Name)
 	}
-	return done, configureCaches(ctx, env, name, nodes)
+	return done, configureCaches(ctx, c.Env, c.Name, c.Machines)
 }
 
 // connectRegistry connects a cluster to one registry. For a cache, the caller must still configure
 // the nodes with configureCaches.
-func connectRegistry(ctx context.Context, env *cluster.Env, name string, s registryserver.Spec, nodes []provider.Node) error {
-	if err := Ensure(ctx, env, s, ServerImage(env, "", env.Reporter), nil); err != nil {
+func connectRegistry(ctx context.Context, c *cluster.Cluster, s registryserver.Spec) error {
+	if err := Ensure(ctx, c.Env, s, ServerImage(c.Env, "", c.Reporter), nil); err != nil {
 		return err
 	}
-	if err := Servers(env).Connect(ctx, s, cluster.NetworkOf(nodes)); err != nil || s.IsCache() {
+	if err := Servers(c.Env).Connect(ctx, s, cluster.NetworkOf(c.Machines)); err != nil || s.IsCache() {
 		return err
 	}
-	if err := openRegistrySockets(ctx, env, s, nodes); err != nil {
+	if err := openRegistrySockets(ctx, s, c.Machines); err != nil {
 		return err
 	}
-	_, client, err := apiaccess.Clients(ctx, env, name)
-	if err != nil {
+	if err := c.Connect(ctx); err != nil {
 		return err
 	}
 	hosting, err := Hosting(s)
 	if err != nil {
 		return err
 	}
-	return apicall.ApplyObject(ctx, client, hosting)
+	return apicall.ApplyObject(ctx, c.Dynamic, hosting)
 }
 
 // Disconnect disconnects a cluster from the named registries and returns their names. An empty list
 // selects all registries. The registries keep running.
 func Disconnect(ctx context.Context, env *cluster.Env, clusterName string, names []string) ([]string, error) {
-	nodes, err := cluster.Existing(ctx, env.Provider, clusterName)
+	c, err := cluster.Open(ctx, env, clusterName)
 	if err != nil {
 		return nil, err
 	}
@@ -169,51 +166,50 @@ func Disconnect(ctx context.Context, env *cluster.Env, clusterName string, names
 	if len(infos) == 0 {
 		return nil, failure.New(fmt.Sprintf("cluster %q is not connected to any of these registries", clusterName), failure.Hint("list the registries and their clusters: kluster registry list"), failure.Exit(failure.CodeUsage))
 	}
-	return forEach(ctx, env, clusterName, nodes, infos, "disconnecting %s from cluster %q: %w", disconnectRegistry)
+	return forEach(ctx, c, infos, "disconnecting %s from cluster %q: %w", disconnectRegistry)
 }
 
 // disconnectRegistry undoes connectRegistry. It detaches the registry from the cluster's network
 // last, so that a failed call can be retried. It skips that step if the network is shared.
-func disconnectRegistry(ctx context.Context, env *cluster.Env, name string, s registryserver.Spec, nodes []provider.Node) error {
+func disconnectRegistry(ctx context.Context, c *cluster.Cluster, s registryserver.Spec) error {
 	if !s.IsCache() {
-		if err := deleteHostingConfigMap(ctx, env, name); err != nil {
+		if err := deleteHostingConfigMap(ctx, c); err != nil {
 			return err
 		}
-		if err := closeRegistrySockets(ctx, env, s, nodes); err != nil {
+		if err := closeRegistrySockets(ctx, s, c.Machines); err != nil {
 			return err
 		}
 	}
-	if f, err := cluster.FactsOf(nodes); err == nil && f.Network != "" {
+	if f, err := cluster.FactsOf(c.Machines); err == nil && f.Network != "" {
 		return nil
 	}
-	return Servers(env).Disconnect(ctx, s, name)
+	return Servers(c.Env).Disconnect(ctx, s, c.Name)
 }
 
-func deleteHostingConfigMap(ctx context.Context, env *cluster.Env, name string) error {
-	_, client, err := apiaccess.Clients(ctx, env, name)
-	if err != nil {
+func deleteHostingConfigMap(ctx context.Context, c *cluster.Cluster) error {
+	if err := c.Connect(ctx); err != nil {
 		return err
 	}
-	err = client.Resource(apicall.ConfigMaps).Namespace(hostingNamespace).Delete(ctx, hostingName, metav1.DeleteOptions{})
+	err := c.Dynamic.Resource(apicall.ConfigMaps).Namespace(hostingNamespace).Delete(ctx, hostingName, metav1.DeleteOptions{})
 	return apicall.Ignore(err, apierrors.IsNotFound)
 }
 
 // closeRegistrySockets removes the local registry's localhost port from each node. It fails if a
 // node is stopped, because that node would reopen the port at boot.
-func closeRegistrySockets(ctx context.Context, env *cluster.Env, s registryserver.Spec, nodes []provider.Node) error {
-	if err := cluster.RequireRunning(slices.DeleteFunc(slices.Clone(nodes), cluster.IsLoadBalancer)...); err != nil {
+func closeRegistrySockets(ctx context.Context, s registryserver.Spec, nodes []cluster.Node) error {
+	if err := cluster.RequireRunning(slices.DeleteFunc(slices.Clone(nodes), cluster.Node.IsLoadBalancer)...); err != nil {
 		return err
 	}
-	return eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		return inNode(ctx, env, n,
+	return eachNode(ctx, nodes, func(ctx context.Context, n cluster.Node) error {
+		return inNode(ctx, n,
 			[]string{"systemctl", "stop", registrySocket(s), strings.TrimSuffix(registrySocket(s), ".socket") + ".service"},
 			[]string{"rm", "-f", registryLink(s)}, []string{"systemctl", "daemon-reload"})
 	})
 }
 
-func inNode(ctx context.Context, env *cluster.Env, n provider.Node, commands ...[]string) error {
+func inNode(ctx context.Context, n cluster.Node, commands ...[]string) error {
 	for _, args := range commands {
-		if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args}); err != nil {
+		if err := n.Exec(ctx, provider.Command{Args: args}); err != nil {
 			return err
 		}
 	}
@@ -222,18 +218,18 @@ func inNode(ctx context.Context, env *cluster.Env, n provider.Node, commands ...
 
 // openRegistrySockets makes the local registry reachable on localhost in each node. On a stopped
 // node, this takes effect at the next boot.
-func openRegistrySockets(ctx context.Context, env *cluster.Env, s registryserver.Spec, nodes []provider.Node) error {
+func openRegistrySockets(ctx context.Context, s registryserver.Spec, nodes []cluster.Node) error {
 	files := Files(&clusterconfig.LocalRegistry{HostPort: s.HostPort})
-	return eachNode(ctx, nodes, func(ctx context.Context, n provider.Node) error {
-		if err := innode.PutFiles(ctx, env.Provider, n, files...); err != nil || n.State != provider.StateRunning {
+	return eachNode(ctx, nodes, func(ctx context.Context, n cluster.Node) error {
+		if err := n.PutFiles(ctx, files...); err != nil || n.State != provider.StateRunning {
 			return err
 		}
-		return inNode(ctx, env, n, []string{"systemctl", "daemon-reload"}, []string{"systemctl", "start", registrySocket(s)})
+		return inNode(ctx, n, []string{"systemctl", "daemon-reload"}, []string{"systemctl", "start", registrySocket(s)})
 	})
 }
 
 // configureCaches configures every connected cache as a mirror on the nodes.
-func configureCaches(ctx context.Context, env *cluster.Env, cluster string, nodes []provider.Node) error {
+func configureCaches(ctx context.Context, env *cluster.Env, cluster string, nodes []cluster.Node) error {
 	infos, err := List(ctx, env)
 	if err != nil {
 		return err
@@ -244,7 +240,7 @@ func configureCaches(ctx context.Context, env *cluster.Env, cluster string, node
 			specs = append(specs, i.Spec)
 		}
 	}
-	return SetMirrors(ctx, env, nodes, nodespec.MirrorsOfCaches, MirrorsOf(specs))
+	return SetMirrors(ctx, nodes, nodespec.MirrorsOfCaches, MirrorsOf(specs))
 }
 
 // Servers returns the manager for the shared registries.

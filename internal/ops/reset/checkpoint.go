@@ -14,12 +14,10 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
-	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/component"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/store/etcddb"
-	"github.com/kluster-project/kluster/provider"
 )
 
 const (
@@ -114,10 +112,8 @@ func (s *source) goal(with work) goal {
 
 // target is a running cluster.
 type target struct {
-	*cluster.Env
-	name       string
+	*cluster.Cluster
 	kubernetes string
-	machines   []provider.Node
 	// nodes is sorted by name, with the control planes first.
 	nodes    []apiservers.Member
 	replaced []component.Replaced
@@ -133,31 +129,32 @@ func open(ctx context.Context, env *cluster.Env, name string) (*target, error) {
 
 // find is like open, but leaves out what readConfigs adds. That is enough to send requests to the nodes.
 func find(ctx context.Context, env *cluster.Env, name string) (*target, error) {
-	if name == "" { // an empty name would select every cluster
-		return nil, cluster.NoSuchCluster(ctx, env.Provider, name)
-	}
-	machines, facts, err := cluster.MachinesOf(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
-	controlPlanes := xslices.Filter(machines, cluster.IsControlPlane)
+	facts, err := c.Facts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	controlPlanes := c.ControlPlanes()
 	if len(controlPlanes) == 0 {
 		return nil, apiservers.ErrNoAPI
 	}
-	workers := xslices.Filter(machines, func(n provider.Node) bool { return !cluster.IsControlPlane(n) && !cluster.IsLoadBalancer(n) })
-	nodes := xslices.Map(slices.Concat(controlPlanes, workers), func(n provider.Node) apiservers.Member { return apiservers.Member{Node: n} })
-	return &target{Env: env, name: name, kubernetes: facts.Kubernetes, machines: machines, nodes: nodes}, nil
+	workers := slices.DeleteFunc(c.Nodes(), cluster.Node.IsControlPlane)
+	nodes := xslices.Map(slices.Concat(controlPlanes, workers), func(n cluster.Node) apiservers.Member { return apiservers.Member{Node: n} })
+	return &target{Cluster: c, kubernetes: facts.Kubernetes, nodes: nodes}, nil
 }
 
 // readConfigs adds the nodes' configurations and replaced components. It takes the configurations
 // from an observation if there is one, which is quicker than copying them from the nodes.
 func (t *target) readConfigs(ctx context.Context, seen *observation) (err error) {
-	t.replaced, err = component.ListIn(ctx, t.Env, t.machines)
+	t.replaced, err = component.ListIn(ctx, t.Machines)
 	if err != nil {
 		return err
 	}
 	if seen == nil {
-		t.nodes, err = apiservers.Members(ctx, t.Provider, apiservers.MachinesIn(t.nodes))
+		t.nodes, err = apiservers.Members(ctx, apiservers.MachinesIn(t.nodes))
 		return err
 	}
 	for i := range t.nodes {
@@ -169,19 +166,11 @@ func (t *target) readConfigs(ctx context.Context, seen *observation) (err error)
 }
 
 func (t *target) controlPlanes() []apiservers.Member {
-	return xslices.Filter(t.nodes, func(n apiservers.Member) bool { return cluster.IsControlPlane(n.Node) })
-}
-
-func (t *target) batch() *provision.Batch {
-	batch := provision.New(t.Env, &clusterconfig.Cluster{Name: t.name})
-	for _, n := range t.nodes {
-		batch.Nodes[n.Name] = n.Node
-	}
-	return batch
+	return xslices.Filter(t.nodes, func(n apiservers.Member) bool { return n.IsControlPlane() })
 }
 
 func (t *target) lock(ctx context.Context, w changespec.Kind) (context.Context, func(), error) {
-	return clusterlock.Acquire(ctx, t.Env, w, t.name, t.machines)
+	return clusterlock.Acquire(ctx, t.Env, w, t.Name, t.Machines)
 }
 
 func nodeOf(n apiservers.Member) Node {
@@ -213,6 +202,6 @@ func (t *target) fits(s *source) error {
 	default:
 		return nil
 	}
-	return cluster.PreconditionError(fmt.Errorf("cannot reset cluster %q to %s: %s", t.name, s.title, why),
-		"a reset cannot undo upgrades or changes to nodes; save a new checkpoint: kluster checkpoint --cluster %s", t.name)
+	return cluster.PreconditionError(fmt.Errorf("cannot reset cluster %q to %s: %s", t.Name, s.title, why),
+		"a reset cannot undo upgrades or changes to nodes; save a new checkpoint: kluster checkpoint --cluster %s", t.Name)
 }

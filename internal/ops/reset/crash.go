@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/ops/logs"
 )
 
@@ -38,21 +37,20 @@ func (r *reset) explain(ctx context.Context, crash *crashLoopError) error {
 	if line := r.target.lastLogLine(ctx, crash.pod, crash.container.Name); line != "" {
 		err = fmt.Errorf("%w: %s", crash, line)
 	}
-	return failure.With(err, logsHint(r.target.name))
+	return failure.With(err, logsHint(r.target.Name))
 }
 
 // lastLogLine returns "" if it cannot read the log.
 func (t *target) lastLogLine(ctx context.Context, pod *corev1.Pod, container string) string {
 	const maxLength = 300
-	client, _, err := apiaccess.Clients(ctx, t.Env, t.name)
-	if err != nil {
+	if t.Connect(ctx) != nil {
 		return ""
 	}
 	options := &corev1.PodLogOptions{Container: container, TailLines: new(int64(10))}
-	text, err := client.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, options).DoRaw(ctx)
+	text, err := t.Client.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, options).DoRaw(ctx)
 	if err != nil {
 		return ""
 	}
-	tail := strings.TrimSpace(logs.Secrets(ctx, t.Env, t.name).Quote(string(text)))
+	tail := strings.TrimSpace(logs.Secrets(ctx, t.Env, t.Name).Quote(string(text)))
 	return fmt.Sprintf("%.*s", maxLength, tail[strings.LastIndex(tail, "\n")+1:])
 }

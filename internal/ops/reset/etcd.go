@@ -18,7 +18,7 @@ const (
 
 // etcd sends a request to the first control plane's etcd member.
 func (t *target) etcd(ctx context.Context, request agentapi.Etcd) (agentapi.EtcdReply, error) {
-	return agentclient.Etcd(ctx, t.Env, t.nodes[0].Node, request)
+	return agentclient.Etcd(ctx, t.nodes[0].Node, request)
 }
 
 // edit sets the value of a key, or deletes the key if the value is nil.

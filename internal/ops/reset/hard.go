@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
@@ -106,10 +105,10 @@ func (r *reset) checkPeers(ctx context.Context) error {
 	all := r.target.controlPlanes()
 	return xslices.Parallel(ctx, all[1:], func(ctx context.Context, peer apiservers.Member) error {
 		connect := fmt.Sprintf(": </dev/tcp/%s/%d", peer.Addrs[0], kubeadm.EtcdPeerPort)
-		err := innode.Run(ctx, r.target.Provider, all[0].Node, "timeout", "5", "bash", "-c", connect)
+		err := all[0].Run(ctx, "timeout", "5", "bash", "-c", connect)
 		if exit, ok := errors.AsType[*provider.ExecError](err); ok && exit.Code == timedOut {
 			return cluster.PreconditionError(fmt.Errorf("%s cannot reach %s", all[0].Name, peer.Name),
-				"undo your changes to their network, or run: kluster restart %s", r.target.name)
+				"undo your changes to their network, or run: kluster restart %s", r.target.Name)
 		}
 		return nil
 	})

@@ -15,7 +15,7 @@ import (
 )
 
 func (t *target) onNode(ctx context.Context, n apiservers.Member, step agentapi.Step) error {
-	return agentclient.Do(ctx, t.Env, n.Node, step)
+	return agentclient.Do(ctx, n.Node, step)
 }
 
 // onNodes is like callNodes, for requests that have no result.
@@ -36,7 +36,7 @@ func (t *target) callNodes(ctx context.Context, requestFor func(apiservers.Membe
 		if requests[n.Name] == nil {
 			return nil
 		}
-		reply, err := agentclient.Call(ctx, t.Env, n.Node, requests[n.Name]...)
+		reply, err := agentclient.Call(ctx, n.Node, requests[n.Name]...)
 		mu.Lock()
 		defer mu.Unlock()
 		replies = append(replies, reply)
@@ -103,7 +103,7 @@ func (t *target) look(ctx context.Context, v view) (*observation, error) {
 	seen := &observation{at: time.Now(), nodes: map[string]nodeState{}, hasFingerprints: v.measureVolumes}
 	var mu sync.Mutex
 	err := xslices.Parallel(ctx, t.nodes, func(ctx context.Context, n apiservers.Member) error {
-		reply, err := agentclient.Call(ctx, t.Env, n.Node, v.request(n.ID == t.nodes[0].ID)...)
+		reply, err := agentclient.Call(ctx, n.Node, v.request(n.ID == t.nodes[0].ID)...)
 		mu.Lock()
 		defer mu.Unlock()
 		seen.nodes[n.Name] = nodeState{reply.Node, reply.Config, reply.Volumes, localvolume.Dirs(reply.Volumes)}

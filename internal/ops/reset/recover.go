@@ -21,7 +21,7 @@ import (
 func (r *reset) inspectOrRecover(ctx context.Context, loadSource loader) error {
 	errUnfinished := errors.New("a change is unfinished")
 	group, untilFound := errgroup.WithContext(ctx)
-	env, name := r.target.Env, r.target.name
+	env, name := r.target.Env, r.target.Name
 	group.Go(func() error {
 		hasRecord, err := change.HasRecord(ctx, env, name)
 		if err == nil && hasRecord {
@@ -52,25 +52,25 @@ func (r *reset) recoverChange(ctx context.Context, loadSource loader) error {
 		return errors.New("a command that changed the cluster did not finish")
 	}
 
-	if _, err := fault.Clear(ctx, t.Env, t.name); err != nil {
+	if _, err := fault.Clear(ctx, t.Env, t.Name); err != nil {
 		return err
 	}
 	if err := r.repairForRecovery(ctx, loadSource); err != nil {
 		slog.Debug("cannot repair before the recovery", "error", err) // the reset tries again afterwards
 	}
-	if err := change.Recover(ctx, t.Env, changespec.Reset, t.name); err != nil {
+	if err := change.Recover(ctx, t.Env, changespec.Reset, t.Name); err != nil {
 		return err
 	}
 
 	var err error
-	r.target, err = find(ctx, t.Env, t.name)
+	r.target, err = find(ctx, t.Env, t.Name)
 	return err
 }
 
 // repairForRecovery restores the nodes' files, because a recovery cannot succeed with a broken one. A file of the
 // checkpoint would break a node that is being upgraded, and one whose swap has not updated the checkpoint yet.
 func (r *reset) repairForRecovery(ctx context.Context, loadSource loader) error {
-	isUpgrading, err := change.IsUpgrading(ctx, r.target.Env, r.target.name)
+	isUpgrading, err := change.IsUpgrading(ctx, r.target.Env, r.target.Name)
 	if err != nil {
 		return err
 	}

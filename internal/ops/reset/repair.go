@@ -54,7 +54,7 @@ func (r *reset) repairNodes(ctx context.Context) error {
 		return r.target.onNode(ctx, n, agentapi.StepRepairConfig.With(agentapi.RepairConfig{ID: r.goal.id, Paths: paths}))
 	})
 	if err != nil {
-		return failure.With(fmt.Errorf("cannot repair node %w", err), logsHint(r.target.name))
+		return failure.With(fmt.Errorf("cannot repair node %w", err), logsHint(r.target.Name))
 	}
 	return r.look(ctx)
 }

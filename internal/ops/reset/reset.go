@@ -170,14 +170,14 @@ func newReset(ctx context.Context, env *cluster.Env, opt Options) (*reset, error
 	if err != nil {
 		return nil, err
 	}
-	held, err := clusterlock.Sweep(ctx, env, t.name)
+	held, err := clusterlock.Sweep(ctx, env, t.Name)
 	if err != nil {
 		return nil, err
 	}
 	if held != nil {
 		return nil, held
 	}
-	r := &reset{target: t, opt: opt, images: images, seeding: seeding{}, result: Result{Cluster: t.name}}
+	r := &reset{target: t, opt: opt, images: images, seeding: seeding{}, result: Result{Cluster: t.Name}}
 	r.plan = plan{policy: opt.Restart, allVolumes: !opt.KeepVolumes, isUnused: opt.Pool.Unused, isPooled: opt.pooled}
 	if opt.Hard {
 		r.plan.raise(hardPath, "requested")
@@ -204,7 +204,7 @@ func (r *reset) inspect(ctx context.Context, loadSource loader) error {
 		r.from, err = loadSource(r.target, each)
 		return err
 	})
-	guarded, guardedErr := faultrecord.Guarded(ctx, r.target.Provider, r.target.name)
+	guarded, guardedErr := faultrecord.Guarded(ctx, r.target.Env, r.target.Name)
 	if err := group.Wait(); err != nil {
 		return err
 	}
@@ -273,7 +273,7 @@ func (r *reset) apply(ctx context.Context) error {
 	}
 	defer unlock()
 	if r.hasFaults {
-		if _, err := fault.Clear(ctx, r.target.Env, r.target.name); err != nil {
+		if _, err := fault.Clear(ctx, r.target.Env, r.target.Name); err != nil {
 			return err
 		}
 		if err := r.look(ctx); err != nil {
@@ -290,7 +290,7 @@ func (r *reset) apply(ctx context.Context) error {
 	r.noteChanges()
 	began := time.Now()
 	if err := r.undo(ctx); err != nil { // the history stays, and must not blame the pods that the reset has killed
-		nodehistory.NoteCommand(ctx, r.target.Provider, r.target.name, "reset", began)
+		nodehistory.NoteCommand(ctx, r.target.Provider, r.target.Name, "reset", began)
 		return errors.Join(err, r.abandonSeeds(ctx))
 	}
 	return r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
@@ -321,9 +321,9 @@ func (r *reset) undo(ctx context.Context) error {
 		}
 		return r.undo(ctx)
 	}
-	return failure.With(fmt.Errorf("cannot reset cluster %q to %s: %w", r.target.name, r.from.title, unfinished),
-		failure.Hint("if a controller runs outside the cluster, stop it before the reset, or save its work: kluster checkpoint --cluster %s", r.target.name),
-		logsHint(r.target.name))
+	return failure.With(fmt.Errorf("cannot reset cluster %q to %s: %w", r.target.Name, r.from.title, unfinished),
+		failure.Hint("if a controller runs outside the cluster, stop it before the reset, or save its work: kluster checkpoint --cluster %s", r.target.Name),
+		logsHint(r.target.Name))
 }
 
 func logsHint(cluster string) failure.Option {
@@ -361,7 +361,7 @@ func (r *reset) changedEndpoints() bool {
 }
 
 func (r *reset) awaitTraffic(ctx context.Context, step status.Step) error {
-	return traffic.AwaitOrWarn(ctx, r.target.Env, r.target.name, step)
+	return traffic.AwaitOrWarn(ctx, r.target.Cluster, step)
 }
 
 // checkReadable returns an error if the saved Pod or Node objects are encrypted in etcd. A reset

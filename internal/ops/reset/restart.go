@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -41,7 +40,7 @@ func (r *reset) restartPods(ctx context.Context, p plan) error {
 			if suspended := r.stopped.pods[n.Name]; i == 0 && len(suspended) > 0 {
 				request = append(request, agentapi.StepKill.With(suspended))
 			}
-			hasNewKubelet := p.path == hardPath && cluster.IsControlPlane(n.Node)
+			hasNewKubelet := p.path == hardPath && n.IsControlPlane()
 			forget := agentapi.Forget{
 				Pods:           uidsOn(n.Name, wave),
 				RestartKubelet: i == 0 && !hasNewKubelet && r.goal.restartsKubelet(n.Name, r.target.kubernetes, p),
@@ -106,7 +105,7 @@ func (r *reset) revive(ctx context.Context, keys sets.Set[string]) error {
 	}
 	err := r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
 		suspend := agentapi.Suspend{Pods: r.stopped.pods[n.Name]}
-		if cluster.IsControlPlane(n.Node) {
+		if n.IsControlPlane() {
 			suspend.Components = sets.List(r.stopped.components)
 		}
 		return agentapi.Request{agentapi.StepSuspend.With(suspend)}

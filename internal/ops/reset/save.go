@@ -19,7 +19,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/ops/change"
@@ -53,7 +52,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 		return nil, err
 	}
 	if n, ok := xslices.Find(t.nodes, func(n apiservers.Member) bool { return n.State != provider.StateRunning }); ok {
-		return nil, cluster.PreconditionError(fmt.Errorf("%s is %s; all nodes must be running to save a checkpoint", n.Name, n.State), "start it: kluster start %s", t.name)
+		return nil, cluster.PreconditionError(fmt.Errorf("%s is %s; all nodes must be running to save a checkpoint", n.Name, n.State), "start it: kluster start %s", t.Name)
 	}
 	ctx, unlock, err := t.lock(ctx, changespec.Checkpoint)
 	if err != nil {
@@ -173,9 +172,9 @@ func (t *target) captureSettled(ctx context.Context, info *Info) (*etcddb.DB, er
 }
 
 func (t *target) mounts(ctx context.Context) ([]string, error) {
-	text, err := innode.ReadFile(ctx, t.Provider, t.nodes[0].ID, nodespec.RecordFile)
+	text, err := t.nodes[0].ReadFile(ctx, nodespec.RecordFile)
 	if errors.Is(err, provider.ErrNotFound) {
-		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q was created by an older kluster version that did not record its configuration", t.name), "recreate the cluster with this version of kluster")
+		return nil, cluster.PreconditionError(fmt.Errorf("cluster %q was created by an older kluster version that did not record its configuration", t.Name), "recreate the cluster with this version of kluster")
 	}
 	var config clusterconfig.Record
 	if err == nil {
@@ -206,7 +205,7 @@ func (t *target) capture(ctx context.Context, info *Info) (*etcddb.DB, error) {
 			return err
 		},
 		CopyVolume: func(ctx context.Context, v localvolume.Volume) error {
-			return v.ArchiveInNode(ctx, t.Env, archiveOf(info.ID, v))
+			return v.ArchiveInNode(ctx, archiveOf(info.ID, v))
 		},
 		Finish: func(ctx context.Context, copied []localvolume.Volume) error {
 			return t.onNodes(ctx, func(n apiservers.Member) agentapi.Request {

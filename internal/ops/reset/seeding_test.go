@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -29,8 +30,9 @@ func restartingDatabase(t *testing.T, answer func(agentapi.Request) agentapi.Rep
 
 	w, n := application(t)
 	w.seen.nodes["a"] = *n
+	env := clustertest.Env(t, engine)
 	return &reset{
-		target: &target{Env: clustertest.Env(t, engine), nodes: []apiservers.Member{{Node: node}}},
+		target: &target{Cluster: &cluster.Cluster{Env: env}, nodes: []apiservers.Member{{Node: env.Attach(node)}}},
 		goal:   w.goal, seen: w.seen, plan: plan{restarts: keysOf("db")}, seeding: seeding{},
 	}
 }

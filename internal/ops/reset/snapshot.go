@@ -75,11 +75,11 @@ func proofIDOf(content snapshotfmt.Content) string {
 }
 
 func (t *target) loadSnapshot(ctx context.Context, from *snapshotfmt.Snapshot) (*source, error) {
-	keys, err := provision.ReadKeys(ctx, t.Provider, t.nodes[0].Node)
+	keys, err := provision.ReadKeys(ctx, t.nodes[0].Node)
 	if err != nil {
 		return nil, err
 	}
-	if from.Content.Cluster != t.name || !bytes.Equal(keys["ca.crt"].Data, from.Setup.Keys["ca.crt"]) {
+	if from.Content.Cluster != t.Name || !bytes.Equal(keys["ca.crt"].Data, from.Setup.Keys["ca.crt"]) {
 		return nil, cluster.PreconditionError(fmt.Errorf("snapshot %q was not saved from this cluster", from.Content.Name),
 			"create a cluster from it with kluster create --from; kluster reset then returns that cluster to the snapshot's state")
 	}
@@ -97,7 +97,7 @@ func (t *target) loadSnapshot(ctx context.Context, from *snapshotfmt.Snapshot) (
 	}
 	s.restoreVolume = func(ctx context.Context, v localvolume.Volume) error {
 		saved, _ := xslices.Find(from.Content.Volumes, func(saved snapshotfmt.Volume) bool { return saved.Node == v.Node.Name && saved.Path == v.Dir })
-		return from.Unpack(ctx, saved.Blob, func(r io.Reader) error { return v.Restore(ctx, t.Env, r) })
+		return from.Unpack(ctx, saved.Blob, func(r io.Reader) error { return v.Restore(ctx, r) })
 	}
 	return s, from.Unpack(ctx, from.Content.Etcd, func(r io.Reader) (err error) {
 		s.db, err = etcddb.Open(r, t.CacheDir)

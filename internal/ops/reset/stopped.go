@@ -11,7 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/store/etcddb"
@@ -28,7 +28,7 @@ var errUnreadable = errors.New("the node does not run")
 // startMachines starts or resumes the machines that are not running, unless the reset will be refused.
 func (r *reset) startMachines(ctx context.Context, loadSource loader) error {
 	t := r.target
-	if !slices.ContainsFunc(t.machines, func(n provider.Node) bool { return n.State != provider.StateRunning }) {
+	if !slices.ContainsFunc(t.Machines, func(n cluster.Node) bool { return n.State != provider.StateRunning }) {
 		return nil
 	}
 	if !r.opt.pooled { // a pool deletes a cluster that it cannot reset
@@ -36,12 +36,12 @@ func (r *reset) startMachines(ctx context.Context, loadSource loader) error {
 			return err
 		}
 	}
-	_, err := lifecycle.Run(ctx, t.Env, lifecycle.Options{Verb: lifecycle.Start, Cluster: t.name, Timeout: startTimeout})
+	_, err := lifecycle.Run(ctx, t.Env, lifecycle.Options{Verb: lifecycle.Start, Cluster: t.Name, Timeout: startTimeout})
 	// After a timeout, continue: the nodes may become Ready only after the reset.
 	if _, late := errors.AsType[*steps.TimeoutError](err); err != nil && (!late || ctx.Err() != nil) {
 		return err
 	}
-	r.target, err = find(ctx, t.Env, t.name)
+	r.target, err = find(ctx, t.Env, t.Name)
 	return err
 }
 
@@ -59,7 +59,7 @@ func (r *reset) checkStopped(ctx context.Context, loadSource loader) (err error)
 func (t *target) loadInfo(ctx context.Context, name string) (*source, error) {
 	var all []Info
 	// The files hold etcd's database and the volumes, so only their headers are decoded.
-	err := innode.Walk(ctx, t.Provider, t.nodes[0].ID, nodespec.CheckpointDir, func(f nodespec.File, r io.Reader) error {
+	err := t.nodes[0].Walk(ctx, nodespec.CheckpointDir, func(f nodespec.File, r io.Reader) error {
 		if path.Ext(f.Path) != ".checkpoint" {
 			return nil
 		}

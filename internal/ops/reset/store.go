@@ -14,7 +14,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
@@ -36,7 +35,7 @@ func archiveOf(checkpointID string, v localvolume.Volume) string {
 func (t *target) store(ctx context.Context, n apiservers.Member, stdin io.Reader, args ...string) ([]byte, error) {
 	args = append([]string{nodespec.CheckpointDir}, args...)
 	var out bytes.Buffer
-	if err := innode.Script(ctx, t.Provider, n.ID, storeScript, provider.Command{Args: args, Stdin: stdin, Stdout: &out}); err != nil {
+	if err := n.Script(ctx, storeScript, provider.Command{Args: args, Stdin: stdin, Stdout: &out}); err != nil {
 		return nil, fmt.Errorf("%s: %w", n.Name, err)
 	}
 	return out.Bytes(), nil
@@ -63,7 +62,7 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]Info, error) {
 }
 
 // Including returns the names of the checkpoints that cannot be restored without a node.
-func Including(ctx context.Context, env *cluster.Env, clusterName string, n provider.Node) ([]string, error) {
+func Including(ctx context.Context, env *cluster.Env, clusterName string, n cluster.Node) ([]string, error) {
 	t, err := find(ctx, env, clusterName)
 	if err != nil {
 		return nil, err
@@ -158,7 +157,7 @@ func (t *target) loadWith(ctx context.Context, function, name string) (*source, 
 	s.volumes = s.savedVolumes()
 	s.proofID = s.ID
 	s.restoreVolume = func(ctx context.Context, v localvolume.Volume) error {
-		return v.RestoreInNode(ctx, t.Env, archiveOf(s.ID, v))
+		return v.RestoreInNode(ctx, archiveOf(s.ID, v))
 	}
 	return s, nil
 }
@@ -198,10 +197,10 @@ func (t *target) notFound(ctx context.Context, name string) error {
 
 func (t *target) unknown(name string, known []Info) error {
 	if len(known) == 0 {
-		return cluster.PreconditionError(fmt.Errorf("cluster %q has no checkpoint", t.name), "save one: kluster checkpoint --cluster %s", t.name)
+		return cluster.PreconditionError(fmt.Errorf("cluster %q has no checkpoint", t.Name), "save one: kluster checkpoint --cluster %s", t.Name)
 	}
 	err := &cluster.NotFoundError{Kind: "checkpoint", Name: name, Known: xslices.Map(known, func(i Info) string { return i.Name })}
-	if name == t.name {
+	if name == t.Name {
 		return failure.With(err, failure.Hint("to name the cluster, use --cluster %s", name))
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/store/etcddb"
@@ -69,7 +70,7 @@ func TestCheckName(t *testing.T) {
 }
 
 func TestFits(t *testing.T) {
-	now := &target{name: "c", kubernetes: "v1.37.0", nodes: []apiservers.Member{{Node: provider.Node{Name: "a"}}}}
+	now := &target{Cluster: &cluster.Cluster{Name: "c"}, kubernetes: "v1.37.0", nodes: []apiservers.Member{{Node: cluster.Node{Node: provider.Node{Name: "a"}}}}}
 	for want, info := range map[string]Info{
 		"":                          {Kubernetes: "v1.37.0", Nodes: []Node{{Name: "a"}}},
 		"it has Kubernetes v1.36.0": {Kubernetes: "v1.36.0", Nodes: []Node{{Name: "a"}}},

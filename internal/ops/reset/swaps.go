@@ -50,8 +50,8 @@ func checkSwaps(t *target, from *source, seen *observation, pooled bool) error {
 			return fmt.Errorf("the runtime of node %s was swapped", n.Name)
 		}
 		if !seen.nodes[n.Name].config.Follows(from.ID, saved, current) {
-			err := fmt.Errorf("cannot reset cluster %q to %s: the runtime swap of %s did not update it", t.name, from.title, n.Name)
-			return cluster.PreconditionError(err, "swap back, or save a new checkpoint: kluster checkpoint --cluster %s", t.name)
+			err := fmt.Errorf("cannot reset cluster %q to %s: the runtime swap of %s did not update it", t.Name, from.title, n.Name)
+			return cluster.PreconditionError(err, "swap back, or save a new checkpoint: kluster checkpoint --cluster %s", t.Name)
 		}
 	}
 	return nil

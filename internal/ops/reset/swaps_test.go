@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -31,7 +32,7 @@ func TestResetAfterASwap(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			member := apiservers.Member{Node: provider.Node{ID: "id", Name: "a"}, NodeConf: nodespec.Node{Runtime: tt.runtime}}
+			member := apiservers.Member{Node: cluster.Node{Node: provider.Node{ID: "id", Name: "a"}}, NodeConf: nodespec.Node{Runtime: tt.runtime}}
 			running := &target{nodes: []apiservers.Member{member}}
 			from := &source{Info: Info{ID: "ID", Nodes: []Node{{Name: "a", Runtime: "containerd", Machine: "id/runc"}}}}
 			seen := &observation{nodes: map[string]nodeState{"a": {config: tt.config}}}

@@ -128,7 +128,7 @@ func (r *reset) stopProcesses(ctx context.Context) (bool, error) {
 			}
 		}
 		r.stopped.pods[n.Name] = xslices.Distinct(append(r.stopped.pods[n.Name], suspend.Pods...))
-		if cluster.IsControlPlane(n.Node) {
+		if n.IsControlPlane() {
 			suspend.Components = sets.List(components)
 		}
 		if len(suspend.Pods) == 0 && len(suspend.Components) == 0 {
@@ -199,7 +199,7 @@ func (r *reset) startComponents(ctx context.Context, names ...string) error {
 	names = xslices.Filter(names, r.stopped.components.Has)
 	r.stopped.components.Delete(names...)
 	return r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
-		if len(names) == 0 || !cluster.IsControlPlane(n.Node) {
+		if len(names) == 0 || !n.IsControlPlane() {
 			return nil
 		}
 		return agentapi.Request{agentapi.StepRestart.With(names)}

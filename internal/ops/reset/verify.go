@@ -16,8 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
-	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
@@ -223,12 +222,10 @@ func (t *target) awaitPods(ctx context.Context, restarted []*corev1.Pod) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, podStartTime)
 	defer cancel()
-	client, _, err := apiaccess.Clients(ctx, t.Env, t.name)
-	if err != nil {
+	if t.Connect(ctx) != nil {
 		return
 	}
-	api := provision.API{Batch: t.batch(), Client: client}
-	_ = api.FollowPods(ctx, metav1.NamespaceAll, metav1.ListOptions{}, func(now map[string]*corev1.Pod) (bool, error) {
+	_ = apicall.FollowPods(ctx, t.Client, metav1.NamespaceAll, metav1.ListOptions{}, func(now map[string]*corev1.Pod) (bool, error) {
 		isStarting := func(pod *corev1.Pod) bool { return now[nameOf(pod)] != nil && !readiness.PodReady(now[nameOf(pod)]) }
 		return !slices.ContainsFunc(expected, isStarting), nil
 	})

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 )
 
@@ -76,7 +76,7 @@ func hasDataIn(o *object, dir string) bool {
 		}
 	}
 	for _, at := range []string{o.text("spec", "hostPath", "path"), o.text("spec", "local", "path")} {
-		if at != "" && (innode.Within(at, dir) || innode.Within(dir, at)) {
+		if at != "" && (cluster.Within(at, dir) || cluster.Within(dir, at)) {
 			return true
 		}
 	}

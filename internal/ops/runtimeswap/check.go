@@ -28,10 +28,10 @@ func (s *swap) preflight(ctx context.Context) error {
 
 	err := steps.InOrder(ctx, s.checkNotBuiltIn, s.checkKubelet, s.checkCustomBinaries, s.checkOwnBuilds, s.checkOCI, s.checkAdded)
 	if err == nil {
-		err = s.cluster.Refuse(ctx, s.node)
+		err = s.cluster.Refuse(ctx, s.drain)
 	}
 	if err != nil {
-		return fmt.Errorf("node %s: %w", s.node.Machine.Name, steps.WithCause(ctx, err))
+		return fmt.Errorf("node %s: %w", s.node.Name, steps.WithCause(ctx, err))
 	}
 	return nil
 }
@@ -41,7 +41,7 @@ func (s *swap) checkConfig(ctx context.Context) error {
 	if !s.isDue() {
 		return nil
 	}
-	err := agentclient.Do(ctx, s.node.Env, s.node.Machine, agentapi.StepCheckConfig)
+	err := agentclient.Do(ctx, s.node, agentapi.StepCheckConfig)
 	if err == nil || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -69,7 +69,7 @@ func (s *swap) checkNotBuiltIn(context.Context) error {
 // checkAdded rejects the swap if the new runtime cannot use an OCI runtime or shim that the user
 // added to the node.
 func (s *swap) checkAdded(ctx context.Context) error {
-	return cluster.RefuseReplaced(ctx, s.node.Provider, s.node.Machine, "a swap to "+s.to.Name, func(r nodespec.Replacement) bool {
+	return s.node.RefuseReplaced(ctx, "a swap to "+s.to.Name, func(r nodespec.Replacement) bool {
 		return r.Handler != "" && !s.to.Selects(cri.AddedOCI(r.Name, r.Handler))
 	})
 }
@@ -82,7 +82,7 @@ func (s *swap) checkCustomBinaries(context.Context) error {
 		return err
 	}
 	err = fmt.Errorf("image %q contains custom binaries (%s), which would be lost by switching to %s",
-		s.node.Machine.Image, strings.Join(own, ", "), s.to.Name)
+		s.node.Image, strings.Join(own, ", "), s.to.Name)
 	runtimes := strings.Join(append(slices.Clone(s.image.Runtimes), s.to.runtimeText()), ",")
 	hint := failure.Hint("rebuild the image with --runtime %s, and create a cluster from it", runtimes)
 	return &cluster.InputError{Err: failure.With(err, hint)}
@@ -92,7 +92,7 @@ func (s *swap) checkCustomBinaries(context.Context) error {
 // container runtime.
 func (s *swap) checkOCI(context.Context) error {
 	if want := s.to.OCI.Name; !slices.Contains(s.classes, want) {
-		return &cluster.InputError{Err: fmt.Errorf("image %q does not contain the OCI runtime %s (available: %s)", s.node.Machine.Image, want, strings.Join(s.classes, ", "))}
+		return &cluster.InputError{Err: fmt.Errorf("image %q does not contain the OCI runtime %s (available: %s)", s.node.Image, want, strings.Join(s.classes, ", "))}
 	}
 	if err := s.to.CheckOCI(); err != nil {
 		return &cluster.InputError{Err: failure.With(err, failure.Hint("choose another OCI runtime with --oci-runtime"))}
@@ -113,11 +113,11 @@ func (s *swap) checkOwnBuilds(ctx context.Context) error {
 	isReplaced := s.isIn(s.replacedDirs())
 	for _, c := range s.installed.Components {
 		if c.Source == nodeimage.SourceFile && isReplaced(c.Name) {
-			err := fmt.Errorf("image %q has your build of %s, which a swap to %s would replace", s.node.Machine.Image, c.Name, s.to)
+			err := fmt.Errorf("image %q has your build of %s, which a swap to %s would replace", s.node.Image, c.Name, s.to)
 			return &cluster.InputError{Err: failure.With(err, failure.Hint("create another cluster for that version"))}
 		}
 	}
-	return cluster.RefuseReplaced(ctx, s.node.Provider, s.node.Machine, "a swap to "+s.to.String(), func(r nodespec.Replacement) bool {
+	return s.node.RefuseReplaced(ctx, "a swap to "+s.to.String(), func(r nodespec.Replacement) bool {
 		return isReplaced(r.Name)
 	})
 }

@@ -92,14 +92,14 @@ func ociName(name string) string { return cmp.Or(name, cri.Runc) }
 
 // choose determines the node's current and target runtimes.
 func (s *swap) choose(ctx context.Context) error {
-	nodeConf, err := cluster.NodeConf(ctx, s.node.Provider, s.node.Machine)
+	nodeConf, err := s.node.Config(ctx)
 	if err != nil {
 		return err
 	}
-	if s.image, err = nodeimages.ManifestOf(provider.Image{Labels: s.node.Machine.Labels}); err != nil {
-		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", s.node.Machine.Image, err)}
+	if s.image, err = nodeimages.ManifestOf(provider.Image{Labels: s.node.Labels}); err != nil {
+		return &cluster.InputError{Err: fmt.Errorf("image %q: %w", s.node.Image, err)}
 	}
-	if s.installed, err = imageparts.Manifest(ctx, s.node.Env, s.node.Machine); err != nil {
+	if s.installed, err = imageparts.Manifest(ctx, s.node); err != nil {
 		return err
 	}
 	current, err := cri.Choose(nodeConf.Runtime, nodeConf.OCIRuntime, nodeimages.VersionsOf(s.installed))
@@ -113,7 +113,7 @@ func (s *swap) choose(ctx context.Context) error {
 	s.to.isOCIChosen = nodeConf.IsOCIChosen || s.target.setsOCI
 
 	// A broken runtime can still be swapped, and a node from an earlier release has no answer.
-	reply, _ := agentclient.Try(ctx, s.node.Env, s.node.Machine, agentapi.StepDefaultOCI.With(current.Name))
+	reply, _ := agentclient.Try(ctx, s.node, agentapi.StepDefaultOCI.With(current.Name))
 	s.from.reportedOCI = reply.DefaultOCI
 	if !s.isDue() {
 		s.to.reportedOCI = s.from.reportedOCI

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"slices"
 
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
@@ -23,7 +22,7 @@ func (s *swap) readDeprecations(ctx context.Context) []Deprecation {
 	if !slices.Contains(s.from.Products, cri.Containerd) {
 		return nil
 	}
-	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, "ctr", "deprecations", "list", "--format", "json")
+	out, err := s.node.Output(ctx, "ctr", "deprecations", "list", "--format", "json")
 	if s.entersContainerd2() { // only then does a risk depend on them
 		s.warnOfUnread(ctx, "deprecations", err)
 	}

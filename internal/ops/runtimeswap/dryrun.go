@@ -45,7 +45,7 @@ func dryRun(ctx context.Context, env *cluster.Env, how change.Options, opt Optio
 	return xslices.Map(swaps, (*swap).result), refusal
 }
 
-func findRisks(ctx context.Context, c *change.Cluster, swaps []*swap) error {
+func findRisks(ctx context.Context, c *change.Change, swaps []*swap) error {
 	ctx, cancel := c.Limit(ctx)
 	defer cancel()
 
@@ -58,7 +58,7 @@ func findRisks(ctx context.Context, c *change.Cluster, swaps []*swap) error {
 	}
 
 	for _, s := range xslices.Filter(swaps, (*swap).isDue) {
-		s.node.WarnOfEmptyDirs(ctx)
+		s.drain.WarnOfEmptyDirs(ctx)
 	}
 	return nil
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // donors holds the node images to copy software from. Nodes that need the same share an entry; see donorOf.
@@ -84,7 +83,7 @@ func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, e
 		step.End(err)
 		if err != nil {
 			found.close()
-			return nil, fmt.Errorf("getting %s for %s: %w; nothing was changed", s.to.runtimeText(), s.node.Machine.Name, err)
+			return nil, fmt.Errorf("getting %s for %s: %w; nothing was changed", s.to.runtimeText(), s.node.Name, err)
 		}
 		found[donorOf(s)] = parts
 	}
@@ -127,7 +126,7 @@ func installRuntime(ctx context.Context, env *cluster.Env, swaps []*swap, from d
 	groups := map[string][]*swap{}
 	for _, s := range xslices.Filter(swaps, (*swap).needsDonor) {
 		if from[donorOf(s)] == nil {
-			return fmt.Errorf("another command has changed node %s; run the swap again", s.node.Machine.Name)
+			return fmt.Errorf("another command has changed node %s; run the swap again", s.node.Name)
 		}
 		groups[donorOf(s)] = append(groups[donorOf(s)], s)
 	}
@@ -152,7 +151,7 @@ func installFrom(ctx context.Context, env *cluster.Env, donor *nodeimages.Parts,
 	replaced := first.replacedDirs()
 
 	if len(replaced) > 0 {
-		nodes := xslices.Map(swaps, func(s *swap) provider.Node { return s.node.Machine })
+		nodes := xslices.Map(swaps, func(s *swap) cluster.Node { return s.node })
 		if err := imageparts.Unpack(ctx, env, strings.Join(first.replaced, ", "), donor.Only(replaced...), nodes...); err != nil {
 			return err
 		}
@@ -168,7 +167,7 @@ func installFrom(ctx context.Context, env *cluster.Env, donor *nodeimages.Parts,
 	var to []imageparts.Target
 	for _, s := range swaps {
 		s.installed = withRuntime(s.installed, donor.Manifest, s.to.Runtime)
-		to = append(to, imageparts.Target{Node: s.node.Machine, Volumes: s.to.Volumes, Installed: s.installed})
+		to = append(to, imageparts.Target{Node: s.node, Volumes: s.to.Volumes, Installed: s.installed})
 	}
 	added := donor.Only(first.target.catalog.FoldersOf(first.to.Name)...)
 	return imageparts.Install(ctx, env, first.to.Name, added, to...)
@@ -179,13 +178,13 @@ func (s *swap) replaceAgent(ctx context.Context) error {
 	if !s.needsAgent() {
 		return nil
 	}
-	if err := agentclient.TakeOver(ctx, s.node.Env, s.node.Machine); err != nil {
+	if err := agentclient.TakeOver(ctx, s.node); err != nil {
 		return err
 	}
 	s.installed.ConfiguresVersions = true
 	s.installed.KeepsUserConfig = true
 	s.installed.KeepsEdits = true
-	return imageparts.Keep(ctx, s.node.Env, s.node.Machine, s.installed)
+	return imageparts.Keep(ctx, s.node, s.installed)
 }
 
 // shareStock gives a runtime that came without preloaded images those of the node.
@@ -195,9 +194,9 @@ func (s *swap) shareStock(ctx context.Context) error {
 		return nil
 	}
 
-	store := runtimestore.Store{Provider: s.node.Provider, Node: s.node.Machine, Runtime: s.from.Runtime}
+	store := runtimestore.Store{Node: s.node, Runtime: s.from.Runtime}
 	if err := store.ShareStock(ctx, s.to.Runtime, s.target.catalog); err != nil {
-		return fmt.Errorf("sharing the preloaded images of %s with %s: %w", s.node.Machine.Name, s.to.Name, err)
+		return fmt.Errorf("sharing the preloaded images of %s with %s: %w", s.node.Name, s.to.Name, err)
 	}
 	return nil
 }
@@ -236,9 +235,9 @@ func withChosen(installed, from nodespec.Manifest, products []string) cri.Versio
 func (s *swap) switchVersions(ctx context.Context) error {
 	now := imageparts.With(s.installed, s.binaries.Manifest, s.isIn(s.replacedDirs()))
 	now.ChosenVersions = withChosen(s.installed, s.binaries.Manifest, s.replaced)
-	return imageparts.Switch(ctx, s.node.Env, s.node.Machine, s.binaries, s.installed, now)
+	return imageparts.Switch(ctx, s.node, s.binaries, s.installed, now)
 }
 
 func (s *swap) keepVersions(ctx context.Context) error {
-	return imageparts.Commit(ctx, s.node.Env, s.node.Machine)
+	return imageparts.Commit(ctx, s.node)
 }

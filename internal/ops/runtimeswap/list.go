@@ -30,29 +30,29 @@ type NodeRuntime struct {
 
 // List returns the runtimes of each node in a cluster, including stopped nodes.
 func List(ctx context.Context, env *cluster.Env, name string) ([]NodeRuntime, error) {
-	nodes, err := cluster.Existing(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
 	all := []NodeRuntime{}
-	for _, n := range nodes {
-		if cluster.IsLoadBalancer(n) {
+	for _, n := range c.Machines {
+		if n.IsLoadBalancer() {
 			continue
 		}
-		nodeConf, err := cluster.NodeConf(ctx, env.Provider, n)
+		nodeConf, err := n.Config(ctx)
 		if err != nil {
 			return nil, err
 		}
 		var reply agentapi.Reply
-		if cluster.RunsContainers(n) { // without an answer, the list shows what the node is configured with
-			reply, _ = agentclient.Try(ctx, env, n, agentapi.StepDefaultOCI.With(nodeConf.Runtime))
+		if n.RunsContainers() { // without an answer, the list shows what the node is configured with
+			reply, _ = agentclient.Try(ctx, n, agentapi.StepDefaultOCI.With(nodeConf.Runtime))
 		}
 		one := NodeRuntime{
 			Cluster: nodeConf.Cluster, Node: n.Name, Runtime: nodeConf.Runtime, Image: n.Image,
 			OCIRuntime: actualOCI(nodeConf.OCIRuntime, reply.DefaultOCI),
 			Runtimes:   []string{nodeConf.Runtime}, OCIRuntimes: []string{},
 		}
-		if manifest, err := imageparts.Manifest(ctx, env, n); err == nil {
+		if manifest, err := imageparts.Manifest(ctx, n); err == nil {
 			one.Runtimes, one.OCIRuntimes = slices.Clone(manifest.Runtimes), nodeimages.OCIOf(manifest)
 			one.Versions, one.ChosenVersions = nodeimages.VersionsOf(manifest), manifest.ChosenVersions
 		}

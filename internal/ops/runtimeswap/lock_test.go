@@ -78,7 +78,7 @@ func TestOneSwapOfAClusterAtATime(t *testing.T) {
 				if diff := cmp.Diff(before, s.state(t)) + cmp.Diff(commands, s.Seen()); diff != "" || len(s.Evicted) != evicted {
 					t.Errorf("changed: %s%q", diff, s.Evicted[evicted:])
 				}
-				if infos, err := cluster.LiveNodes(ctx, s.Env.Provider, "c"); err != nil || len(infos) != 4 {
+				if infos, err := cluster.LiveNodes(ctx, s.Env, "c"); err != nil || len(infos) != 4 {
 					t.Errorf("the lock must not be listed as a machine: %+v, %v", infos, err)
 				}
 			}), Options{Nodes: []string{"c-1"}, Runtime: "cri-o"})

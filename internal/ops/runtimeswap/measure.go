@@ -54,12 +54,12 @@ func measureAll(ctx context.Context, now *workload.State, swaps []*swap) measure
 }
 
 func (s *swap) meter() containerenv.Meter {
-	return containerenv.Meter{Provider: s.node.Provider, Node: s.node.Machine, Client: s.node.Client, PauseImage: s.pause}
+	return containerenv.Meter{Node: s.node, Client: s.cluster.Client, PauseImage: s.pause}
 }
 
 // swapOf returns the swap that changes a pod's node.
 func swapOf(pod *corev1.Pod, swaps []*swap) (*swap, bool) {
-	return xslices.Find(swaps, func(s *swap) bool { return s.isDue() && s.node.Machine.Name == pod.Spec.NodeName })
+	return xslices.Find(swaps, func(s *swap) bool { return s.isDue() && s.node.Name == pod.Spec.NodeName })
 }
 
 // suspectIn returns the container that most likely broke a pod. A broken pod may be Ready.
@@ -91,7 +91,7 @@ func (m measurements) differences(ctx context.Context, ref workload.Ref, pod *co
 
 	after, err := s.meter().Measure(ctx, pod, failing)
 	if err := cmp.Or(before.err, err); err != nil {
-		s.node.Reporter.Note("warning: cannot compare the settings of container %s of %s: %v", failing.Name, ref, err)
+		s.cluster.Reporter.Note("warning: cannot compare the settings of container %s of %s: %v", failing.Name, ref, err)
 		return none
 	}
 	unseen := containerenv.Unseen{

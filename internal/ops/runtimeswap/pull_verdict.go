@@ -57,7 +57,7 @@ func (r *run) pullAfter(ctx context.Context, done []*swap, verdict *workload.Ver
 		return context.Cause(ctx)
 	}
 
-	subjects, err := currentSubjects(ctx, done[0].node.Client)
+	subjects, err := currentSubjects(ctx, done[0].cluster.Client)
 	if err != nil {
 		return err
 	}
@@ -167,7 +167,7 @@ func (s *swap) blame(verdict *workload.Verdict, f failedPull, subjects []subject
 	for _, ref := range f.workloads {
 		own := xslices.Filter(subjects, func(other subject) bool { return other.ref == ref })
 		pods := xslices.Filter(own, func(other subject) bool { return other.pod.UID != "" })
-		isHere := slices.ContainsFunc(own, func(other subject) bool { return other.isOn(s.node.Machine.Name) })
+		isHere := slices.ContainsFunc(own, func(other subject) bool { return other.isOn(s.node.Name) })
 		hasFinished := ref.Kind == "Job" && len(pods) == 0
 		if !isHere || hasFinished {
 			continue

@@ -64,7 +64,7 @@ func withShop(t *testing.T, a *registryAgent) *swapping {
 	next := s.Fake.Handle
 	s.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		answer := func(request agentapi.Request) agentapi.Reply {
-			runtime, _ := cluster.RuntimeOf(ctx, s.Env.Provider, n)
+			runtime, _ := s.Env.Attach(n).Runtime(ctx)
 			return a.answer(n.Name, runtime.Name, request)
 		}
 		if clustertest.AnswerAgent(cmd, answer) {
@@ -181,8 +181,8 @@ func TestEveryImageHasOneOutcome(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			s := withShop(t, &registryAgent{outcomes: map[string]outcomes{"containerd": tt.old, "cri-o": tt.now}, statusError: tt.statusError})
 			if tt.isLoaded {
-				nodes, err := cluster.Machines(t.Context(), s.Env.Provider, "c")
-				if err := errors.Join(err, load.RecordLoaded(t.Context(), s.Env.Provider, nodes, []string{shopImage})); err != nil {
+				nodes, err := cluster.Machines(t.Context(), s.Env, "c")
+				if err := errors.Join(err, load.RecordLoaded(t.Context(), nodes, []string{shopImage})); err != nil {
 					t.Fatal(err)
 				}
 			}

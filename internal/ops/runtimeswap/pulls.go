@@ -80,14 +80,14 @@ func repositoryOf(image string) string {
 // next runtime, or a repeated command, would look like the cure.
 func (r *run) pullBefore(ctx context.Context) error {
 	var err error
-	if r.pulls, err = r.survey.findPulls(ctx, r.swaps[0].node.Client); err != nil {
+	if r.pulls, err = r.survey.findPulls(ctx, r.swaps[0].cluster.Client); err != nil {
 		return err
 	}
 
 	results := r.pullOn(ctx, xslices.Filter(r.swaps, (*swap).isDue), "Pulling images with the old runtime")
 	for _, s := range r.swaps {
 		s.oldResults = results[s]
-		lost := r.survey.nodes[s.node.Machine.Name].LostPulls
+		lost := r.survey.nodes[s.node.Name].LostPulls
 		for key, p := range r.pulls {
 			if slices.Contains(lost, key) || slices.Contains(lost, repositoryOf(p.name)) {
 				s.lostBefore = append(s.lostBefore, key)
@@ -123,9 +123,9 @@ func (r *run) pullOn(ctx context.Context, swaps []*swap, title string) map[*swap
 
 // pullSetup is the same for nodes with the same software and configuration.
 func (s *swap) pullSetup(ctx context.Context) string {
-	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.StepPullSetup)
+	reply, err := agentclient.Call(ctx, s.node, agentapi.StepPullSetup)
 	if err != nil {
-		return s.node.Machine.Name
+		return s.node.Name
 	}
 	return fmt.Sprint(s.from.Versions, s.to.Versions, reply.PullSetup)
 }
@@ -147,7 +147,7 @@ func (s *swap) try(ctx context.Context, pulls map[string]*pull) pullResults {
 	for key, p := range pulls {
 		request.Pulls[key] = p.ImagePull
 	}
-	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.StepTryPulls.With(request))
+	reply, err := agentclient.Call(ctx, s.node, agentapi.StepTryPulls.With(request))
 
 	results := pullResults{}
 	maps.Copy(results, reply.Pulls)
@@ -163,8 +163,8 @@ func (s *swap) recordLostPulls(ctx context.Context, lost []string) {
 	if len(s.expectedPulls()) == 0 {
 		return
 	}
-	err := agentclient.Do(ctx, s.node.Env, s.node.Machine, agentapi.StepRecordLostPulls.With(lost))
+	err := agentclient.Do(ctx, s.node, agentapi.StepRecordLostPulls.With(lost))
 	if err != nil && ctx.Err() == nil {
-		s.node.Reporter.Note("warning: the next swap may not check the registries: %v", err)
+		s.cluster.Reporter.Note("warning: the next swap may not check the registries: %v", err)
 	}
 }

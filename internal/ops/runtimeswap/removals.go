@@ -15,7 +15,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/workload"
@@ -67,7 +66,7 @@ func readRemovals(ctx context.Context, swaps []*swap) (removals, error) {
 	}
 
 	classes, err := apicall.Fetch(ctx, "listing RuntimeClasses", func(ctx context.Context) (*nodev1.RuntimeClassList, error) {
-		return swaps[0].node.Client.NodeV1().RuntimeClasses().List(ctx, metav1.ListOptions{})
+		return swaps[0].cluster.Client.NodeV1().RuntimeClasses().List(ctx, metav1.ListOptions{})
 	})
 	if err != nil {
 		return found, err
@@ -85,7 +84,7 @@ func readRemovals(ctx context.Context, swaps []*swap) (removals, error) {
 // readSchema1Images reads the label, which outlasts containerd's record of the pull.
 func (s *swap) readSchema1Images(ctx context.Context) []string {
 	filter := fmt.Sprintf("labels.%q", schema1Label)
-	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, "ctr", "--namespace", "k8s.io", "images", "list", "--quiet", filter)
+	out, err := s.node.Output(ctx, "ctr", "--namespace", "k8s.io", "images", "list", "--quiet", filter)
 	s.warnOfUnread(ctx, "images", err)
 	return strings.Fields(out)
 }
@@ -99,7 +98,7 @@ func (s *swap) readShims(ctx context.Context) map[string]string {
 			}
 		}
 	}
-	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, s.from.Crictl("info")...)
+	out, err := s.node.Output(ctx, s.from.Crictl("info")...)
 	if err == nil {
 		err = json.Unmarshal([]byte(out), &info)
 	}
@@ -115,7 +114,7 @@ func (s *swap) readShims(ctx context.Context) map[string]string {
 // warnOfUnread only warns, because a broken node can still be swapped.
 func (s *swap) warnOfUnread(ctx context.Context, what string, err error) {
 	if err != nil && ctx.Err() == nil {
-		s.node.Reporter.Note("warning: cannot check the %s of %s for containerd 2: %v", what, s.node.Machine.Name, err)
+		s.cluster.Reporter.Note("warning: cannot check the %s of %s for containerd 2: %v", what, s.node.Name, err)
 	}
 }
 
@@ -154,7 +153,7 @@ func findOldCRIClients(ctx context.Context, swaps []*swap, verdict *workload.Ver
 		return nil
 	}
 
-	client := swaps[0].node.Client
+	client := swaps[0].cluster.Client
 	now, err := workload.Read(ctx, client)
 	if err != nil {
 		return err

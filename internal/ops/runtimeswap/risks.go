@@ -12,8 +12,8 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
@@ -69,7 +69,7 @@ var riskRules = []struct {
 func (v *survey) risksOn(s *swap, from choice) []Risk {
 	var risks []Risk
 	for _, subject := range v.subjects {
-		if !subject.isOn(s.node.Machine.Name) {
+		if !subject.isOn(s.node.Name) {
 			continue
 		}
 		m := move{pod: subject.pod, from: from, to: s.to, images: v.images}
@@ -139,10 +139,10 @@ func logRisks(m move) []string {
 	was, now := m.from.Features().LogFormat, m.to.Features().LogFormat
 	paths := xslices.Map(workload.HostPaths(m.pod), path.Clean)
 	dir, readsLogs := xslices.Find(paths, func(dir string) bool {
-		return dir == "/var/log" || innode.Within(dir, "/var/log/pods") || innode.Within(dir, "/var/log/containers") ||
-			innode.Within(dir, dockerLogs)
+		return dir == "/var/log" || cluster.Within(dir, "/var/log/pods") || cluster.Within(dir, "/var/log/containers") ||
+			cluster.Within(dir, dockerLogs)
 	})
-	expectsNewFormat := slices.ContainsFunc(paths, func(dir string) bool { return innode.Within(dir, dockerLogs) && m.to.Owns(dir) })
+	expectsNewFormat := slices.ContainsFunc(paths, func(dir string) bool { return cluster.Within(dir, dockerLogs) && m.to.Owns(dir) })
 	if !readsLogs || was == now || expectsNewFormat {
 		return nil
 	}
@@ -161,7 +161,7 @@ func declaredVolumeRisks(m move) []string {
 		}
 		for _, dir := range m.images[qualified(c.Image)].Volumes {
 			covers := func(mount corev1.VolumeMount) bool {
-				return innode.Within(workload.Resolved(dir), workload.Resolved(mount.MountPath))
+				return cluster.Within(workload.Resolved(dir), workload.Resolved(mount.MountPath))
 			}
 			if !slices.ContainsFunc(c.VolumeMounts, covers) {
 				reasons = append(reasons, fmt.Sprintf(

@@ -7,11 +7,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/runtimesettings"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // LostSetting is a part of the user's configuration of the old runtime that stops applying.
@@ -43,12 +41,12 @@ func stillApplies(setting agentapi.Setting, from, to choice) bool {
 	if setting.Source == cri.ContainerdConfig.File && to.Name != cri.Containerd { // Docker Engine does not use CRI
 		return false
 	}
-	return slices.ContainsFunc(to.SettingPaths(), func(dir string) bool { return innode.Within(setting.Source, dir) })
+	return slices.ContainsFunc(to.SettingPaths(), func(dir string) bool { return cluster.Within(setting.Source, dir) })
 }
 
 // checkSettings reports the user's settings that have no effect with the new software.
 func checkSettings(ctx context.Context, env *cluster.Env, swaps []*swap) {
-	nodes := xslices.Map(swaps, func(s *swap) provider.Node { return s.node.Machine })
+	nodes := xslices.Map(swaps, func(s *swap) cluster.Node { return s.node })
 	for i, unused := range runtimesettings.ReportUnused(ctx, env, nodes) {
 		swaps[i].unusedSettings = unused
 	}

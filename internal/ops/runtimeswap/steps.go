@@ -9,7 +9,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -17,21 +16,21 @@ import (
 
 // act runs a "kluster-node runtime" subcommand in the node.
 func (s *swap) act(ctx context.Context, name string, c choice) error {
-	return s.node.Do(ctx, nodespec.RuntimeCommand(name, c.Name, c.OCI.Name, c.isOCIChosen)...)
+	return s.node.Run(ctx, nodespec.RuntimeCommand(name, c.Name, c.OCI.Name, c.isOCIChosen)...)
 }
 
 func (s *swap) stopKubelet(ctx context.Context) error {
-	return s.node.Do(ctx, "systemctl", "stop", "kubelet")
+	return s.node.Run(ctx, "systemctl", "stop", "kubelet")
 }
 
 func (s *swap) stopRuntime(ctx context.Context) error {
-	if err := s.node.StopContainers(ctx, s.from.Runtime); err != nil {
+	if err := s.drain.StopContainers(ctx, s.from.Runtime); err != nil {
 		return err
 	}
 	if err := s.act(ctx, "stop", s.from); err != nil {
 		return err
 	}
-	s.cluster.Workloads.RestartedAt(s.node.Machine.Name, time.Now())
+	s.cluster.Workloads.RestartedAt(s.node.Name, time.Now())
 	return nil
 }
 
@@ -43,11 +42,11 @@ func (s *swap) configure(ctx context.Context) error {
 		return nil
 	}
 
-	out, err := innode.Output(ctx, s.node.Provider, s.node.Machine, "readlink", "-f", s.to.StateDir)
+	out, err := s.node.Output(ctx, "readlink", "-f", s.to.StateDir)
 	if err != nil {
 		return err
 	}
-	return innode.PutFiles(ctx, s.node.Provider, s.node.Machine, s.to.StateDirConfig(strings.TrimSpace(out)))
+	return s.node.PutFiles(ctx, s.to.StateDirConfig(strings.TrimSpace(out)))
 }
 
 func (s *swap) startRuntime(ctx context.Context) error {
@@ -57,7 +56,7 @@ func (s *swap) startRuntime(ctx context.Context) error {
 
 // readOCI asks the new runtime for its default OCI runtime, which must be the chosen one.
 func (s *swap) readOCI(ctx context.Context) error {
-	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.StepDefaultOCI.With(s.to.Name))
+	reply, err := agentclient.Call(ctx, s.node, agentapi.StepDefaultOCI.With(s.to.Name))
 	if err != nil {
 		return err
 	}
@@ -71,7 +70,7 @@ func (s *swap) readOCI(ctx context.Context) error {
 
 // noteNode records the images and the configuration files that the node has with its old runtime.
 func (s *swap) noteNode(ctx context.Context) error {
-	reply, err := agentclient.Call(ctx, s.node.Env, s.node.Machine, agentapi.StepGenerated, agentapi.StepConfig, agentapi.StepImages)
+	reply, err := agentclient.Call(ctx, s.node, agentapi.StepGenerated, agentapi.StepConfig, agentapi.StepImages)
 	s.before = change.SwapDetails{
 		Config: reply.Config.Current, Generated: reply.Generated, Images: reply.Images,
 		Followed: change.CountFollowed(reply.Config),
@@ -79,14 +78,14 @@ func (s *swap) noteNode(ctx context.Context) error {
 	if err != nil || !s.changesRuntime() {
 		return err
 	}
-	return s.images.Keep(ctx, s.node.Machine, s.from.Runtime, s.to.Runtime)
+	return s.images.Keep(ctx, s.node, s.from.Runtime, s.to.Runtime)
 }
 
 // changesRuntime is false if only versions or the OCI runtime change. The images then stay where they are.
 func (s *swap) changesRuntime() bool { return s.from.Name != s.to.Name }
 
 func (s *swap) copyImages(ctx context.Context, step status.Step) (err error) {
-	s.lostImages, err = s.images.Supply(ctx, s.node.Machine, s.to.Runtime, step)
+	s.lostImages, err = s.images.Supply(ctx, s.node, s.to.Runtime, step)
 	return err
 }
 
@@ -97,19 +96,19 @@ func (s *swap) updateCheckpoints(ctx context.Context) error {
 
 func (s *swap) startKubelet(ctx context.Context) error {
 	s.started = time.Now()
-	return s.node.Do(ctx, "systemctl", "start", "kubelet")
+	return s.node.Run(ctx, "systemctl", "start", "kubelet")
 }
 
 // restore rolls back all changes inside the node.
 func (s *swap) restore(ctx context.Context) error {
-	if !s.started.IsZero() && s.node.Do(ctx, "systemctl", "stop", "kubelet") == nil {
-		_ = s.node.StopContainers(ctx, s.to.Runtime) // the next command kills what is left
+	if !s.started.IsZero() && s.node.Run(ctx, "systemctl", "stop", "kubelet") == nil {
+		_ = s.drain.StopContainers(ctx, s.to.Runtime) // the next command kills what is left
 	}
-	return s.cluster.RestoreRuntime(ctx, s.node, status.Discard)
+	return s.cluster.RestoreRuntime(ctx, s.drain, status.Discard)
 }
 
 func (s *swap) waitNew(ctx context.Context, step status.Step) error {
-	return change.AwaitRuntime(ctx, s.node, s.to.Runtime, s.started, step)
+	return change.AwaitRuntime(ctx, s.drain, s.to.Runtime, s.started, step)
 }
 
 func (s *swap) label(ctx context.Context) error {

@@ -15,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // survey is what the cluster shows before a swap about what the user's workloads depend on.
@@ -31,7 +30,7 @@ type survey struct {
 }
 
 // takeSurvey reads the workloads and the nodes, and sets what is known about each swap.
-func takeSurvey(ctx context.Context, c *change.Cluster, now *workload.State, swaps []*swap) (*survey, error) {
+func takeSurvey(ctx context.Context, c *change.Change, now *workload.State, swaps []*swap) (*survey, error) {
 	subjects, err := readSubjects(ctx, c.Client, now)
 	if err != nil {
 		return nil, err
@@ -39,8 +38,8 @@ func takeSurvey(ctx context.Context, c *change.Cluster, now *workload.State, swa
 	v := &survey{subjects: subjects, images: map[string]agentapi.Image{}, nodes: map[string]agentapi.RuntimeInfo{}}
 
 	due := xslices.Filter(swaps, (*swap).isDue)
-	running := xslices.Filter(c.Nodes(), cluster.IsRunning)
-	if err := v.findLoaded(ctx, c.Provider, running, swaps); err != nil {
+	running := xslices.Filter(c.Nodes(), cluster.Node.IsRunning)
+	if err := v.findLoaded(ctx, running, swaps); err != nil {
 		return nil, err
 	}
 
@@ -48,11 +47,11 @@ func takeSurvey(ctx context.Context, c *change.Cluster, now *workload.State, swa
 	if slices.ContainsFunc(due, (*swap).dependsOnImages) {
 		names = xslices.Distinct(xslices.FlatMap(subjects, func(s subject) []string { return imagesOf(s.pod) }))
 	}
-	nodes := xslices.Map(swaps, func(s *swap) provider.Node { return s.node.Machine })
+	nodes := xslices.Map(swaps, func(s *swap) cluster.Node { return s.node })
 	if len(names) > 0 { // any node may be the only one that has an image
 		nodes = running
 	}
-	v.inspectNodes(ctx, c.Env, xslices.Filter(nodes, cluster.IsRunning), names)
+	v.inspectNodes(ctx, c.Env, xslices.Filter(nodes, cluster.Node.IsRunning), names)
 	deprecations := xslices.ParallelMap(due, func(s *swap) []Deprecation { return s.readDeprecations(ctx) })
 	for i, s := range due {
 		s.deprecations = deprecations[i]
@@ -63,16 +62,16 @@ func takeSurvey(ctx context.Context, c *change.Cluster, now *workload.State, swa
 
 	for _, s := range due {
 		s.risks = v.risksOn(s, s.from)
-		s.lostSettings = lostSettings(v.nodes[s.node.Machine.Name].Settings, s.from, s.to)
+		s.lostSettings = lostSettings(v.nodes[s.node.Name].Settings, s.from, s.to)
 	}
 	return v, context.Cause(ctx)
 }
 
-func (v *survey) findLoaded(ctx context.Context, p provider.Provider, nodes []provider.Node, swaps []*swap) (err error) {
+func (v *survey) findLoaded(ctx context.Context, nodes []cluster.Node, swaps []*swap) (err error) {
 	if len(v.subjects) == 0 {
 		return nil
 	}
-	if v.loaded, err = load.Loaded(ctx, p, nodes); err != nil {
+	if v.loaded, err = load.Loaded(ctx, nodes); err != nil {
 		return err
 	}
 	for _, s := range swaps {
@@ -83,10 +82,10 @@ func (v *survey) findLoaded(ctx context.Context, p provider.Provider, nodes []pr
 	return nil
 }
 
-func (v *survey) inspectNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node, images []string) {
+func (v *survey) inspectNodes(ctx context.Context, env *cluster.Env, nodes []cluster.Node, images []string) {
 	request := agentapi.StepInspectRuntime.With(agentapi.InspectRuntime{Images: images})
-	infos := xslices.ParallelMap(nodes, func(n provider.Node) agentapi.RuntimeInfo {
-		reply, err := agentclient.Call(ctx, env, n, request)
+	infos := xslices.ParallelMap(nodes, func(n cluster.Node) agentapi.RuntimeInfo {
+		reply, err := agentclient.Call(ctx, n, request)
 		if err != nil && ctx.Err() == nil { // a broken node can still be swapped
 			env.Reporter.Note("warning: cannot read the runtime settings and images of %s: %v", n.Name, err)
 			reply.Runtime.Images = map[string]agentapi.Image{}

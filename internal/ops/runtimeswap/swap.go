@@ -71,7 +71,8 @@ type Swapped struct {
 
 // swap is the state of swapping one node's runtime.
 type swap struct {
-	node      *drain.Node
+	node      cluster.Node
+	drain     *drain.Drain
 	opt       Options
 	target    target
 	replaced  []string          // the products whose binaries change
@@ -101,21 +102,21 @@ type swap struct {
 	unusedSettings []agentapi.UnusedSetting
 
 	// All nodes of one command share these.
-	cluster *change.Cluster
+	cluster *change.Change
 	images  *clusterimages.Images
 }
 
 // turn returns the steps that switch one node's container runtime. The "record" step makes the
 // switch permanent; a node that restarts before then returns to its old runtime.
 func (s *swap) turn() change.Turn[*swap] {
-	name := s.node.Machine.Name
+	name := s.node.Name
 	if !s.isDue() {
-		return change.Turn[*swap]{Node: s.node, Skip: name + " already uses " + s.to.String()}
+		return change.Turn[*swap]{Drain: s.drain, Skip: name + " already uses " + s.to.String()}
 	}
 
 	s.entry = &change.NodeChange{From: s.from.software(), To: s.to.software()}
 	return change.Turn[*swap]{
-		Node: s.node, Change: s.entry, State: s, Title: "Switching " + name + " to " + s.to.String(),
+		Drain: s.drain, Change: s.entry, State: s, Title: "Switching " + name + " to " + s.to.String(),
 		Steps: []steps.Step[*swap]{
 			// Stop the kubelet first, or it would restart the containers that the next step stops.
 			{Name: "kubelet stop", Run: steps.Quiet((*swap).stopKubelet), Undo: (*swap).restore},
@@ -207,11 +208,11 @@ func (r *run) results(verdict *workload.Verdict) []Swapped {
 
 // isDoneBy reports whether an interrupted run has done this swap.
 func (s *swap) isDoneBy(earlier *change.NodeChange) bool {
-	return !s.isDue() && earlier.Name == s.node.Machine.Name
+	return !s.isDue() && earlier.Name == s.node.Name
 }
 
 // prepare finds or builds the software that the nodes lack, unless the swap would be refused.
-func (r *run) prepare(ctx context.Context, c *change.Cluster) error {
+func (r *run) prepare(ctx context.Context, c *change.Change) error {
 	swaps, err := planSwaps(ctx, c, r.opt, r.target)
 	if err != nil {
 		return err
@@ -227,7 +228,7 @@ func (r *run) prepare(ctx context.Context, c *change.Cluster) error {
 	return err
 }
 
-func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
+func (r *run) swapAll(ctx context.Context, c *change.Change) (err error) {
 	if r.swaps, err = planSwaps(ctx, c, r.opt, r.target); err != nil {
 		return err
 	}
@@ -238,7 +239,7 @@ func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
 		return err
 	}
 
-	due := xslices.Map(xslices.Filter(r.swaps, (*swap).isDue), func(s *swap) string { return s.node.Machine.Name })
+	due := xslices.Map(xslices.Filter(r.swaps, (*swap).isDue), func(s *swap) string { return s.node.Name })
 	if err := c.Begin(ctx, due...); err != nil {
 		return err
 	}
@@ -257,12 +258,12 @@ func (r *run) swapAll(ctx context.Context, c *change.Cluster) (err error) {
 }
 
 // countOtherNodes makes pods count as tested on the nodes that had the new runtime before the command.
-func (r *run) countOtherNodes(ctx context.Context, c *change.Cluster) {
+func (r *run) countOtherNodes(ctx context.Context, c *change.Change) {
 	for _, n := range c.Nodes() {
-		if slices.ContainsFunc(r.swaps, func(s *swap) bool { return s.node.Machine.ID == n.ID }) {
+		if slices.ContainsFunc(r.swaps, func(s *swap) bool { return s.node.ID == n.ID }) {
 			continue
 		}
-		other := &swap{node: c.Node(n), opt: r.opt, target: r.target}
+		other := &swap{cluster: c, node: n, opt: r.opt, target: r.target}
 		if other.choose(ctx) == nil && !other.isDue() {
 			c.Workloads.Changed(n.Name)
 		}
@@ -271,7 +272,7 @@ func (r *run) countOtherNodes(ctx context.Context, c *change.Cluster) {
 
 func (s *swap) result() Swapped {
 	result := Swapped{
-		Node: s.node.Machine.Name, From: s.from.String(), To: s.to.String(), Risks: s.risks, Images: s.imageChecks,
+		Node: s.node.Name, From: s.from.String(), To: s.to.String(), Risks: s.risks, Images: s.imageChecks,
 		LostImages: s.lostImages, LostSettings: s.lostSettings, LostRegistries: s.lostRegistries,
 		Deprecations: s.deprecations, UnusedSettings: s.unusedSettings, Notes: s.packagingNotes(),
 	}
@@ -294,8 +295,8 @@ func (s *swap) packagingNotes() []string {
 	return []string{fmt.Sprintf(text, s.to.Name, packaged, kept)}
 }
 
-func planSwaps(ctx context.Context, c *change.Cluster, opt Options, to target) ([]*swap, error) {
-	targets, err := load.Targets(ctx, c.Env, opt.Cluster, opt.Nodes)
+func planSwaps(ctx context.Context, c *change.Change, opt Options, to target) ([]*swap, error) {
+	targets, err := load.Targets(c.Cluster, opt.Nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -305,9 +306,9 @@ func planSwaps(ctx context.Context, c *change.Cluster, opt Options, to target) (
 
 	var swaps []*swap
 	for _, n := range targets {
-		s := &swap{cluster: c, node: c.Node(n), opt: opt, target: to}
-		s.node.Force = opt.Force || opt.DryRun // a dry run lists those pods among the risks
-		s.node.StopsContainers = true
+		s := &swap{cluster: c, node: n, drain: c.Drain(n), opt: opt, target: to}
+		s.drain.Force = opt.Force || opt.DryRun // a dry run lists those pods among the risks
+		s.drain.StopsContainers = true
 		if err := s.choose(ctx); err != nil {
 			return nil, fmt.Errorf("%w; nothing was changed", err)
 		}

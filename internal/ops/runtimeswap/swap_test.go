@@ -108,7 +108,7 @@ func TestSwapOfANode(t *testing.T) {
 	if state := s.state(t); !strings.Contains(state, "c-2 cri-o crun cri-o://1.0 unix:///var/run/crio/crio.sock truetrue cordoned:false") || s.Locked(t.Context(), t) {
 		t.Error(state)
 	}
-	if infos, err := cluster.LiveNodes(t.Context(), s.Env.Provider, "c"); err != nil || cluster.RuntimesOf(infos) != "containerd,cri-o" {
+	if infos, err := cluster.LiveNodes(t.Context(), s.Env, "c"); err != nil || cluster.RuntimesOf(infos) != "containerd,cri-o" {
 		t.Errorf("%+v, %v", infos, err)
 	}
 

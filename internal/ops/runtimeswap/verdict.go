@@ -21,7 +21,7 @@ import (
 )
 
 // inspect records the images, container settings and pulls before the first swap.
-func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
+func (r *run) inspect(ctx context.Context, c *change.Change) error {
 	if err := r.observe(ctx, c); err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func (r *run) inspect(ctx context.Context, c *change.Cluster) error {
 	return r.pullBefore(ctx)
 }
 
-func (r *run) observe(ctx context.Context, c *change.Cluster) error {
+func (r *run) observe(ctx context.Context, c *change.Change) error {
 	ctx, cancel := c.Limit(ctx)
 	defer cancel()
 
@@ -198,7 +198,7 @@ func (r *run) undoCommands(changes []*change.NodeChange) []string {
 
 	var commands []string
 	for _, line := range slices.Sorted(maps.Keys(nodes)) {
-		if len(nodes[line]) == len(r.swaps[0].node.Cluster) {
+		if len(nodes[line]) == len(r.swaps[0].cluster.Nodes()) {
 			commands = append(commands, line+" --all")
 		} else {
 			commands = append(commands, line+" --node "+strings.Join(nodes[line], ","))

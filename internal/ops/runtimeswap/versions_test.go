@@ -113,11 +113,11 @@ func newSwappingFrom(t *testing.T, node nodespec.Manifest, others ...string) *sw
 
 func (s *swapping) installed(t *testing.T) nodespec.Manifest {
 	t.Helper()
-	nodes, err := s.Fake.Nodes(t.Context(), provider.Selector{nodespec.LabelRole: string(nodespec.RoleControlPlane)})
+	nodes, err := s.Env.Select(t.Context(), provider.Selector{nodespec.LabelRole: string(nodespec.RoleControlPlane)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	installed, err := imageparts.Manifest(t.Context(), s.Env, nodes[0])
+	installed, err := imageparts.Manifest(t.Context(), nodes[0])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -69,7 +69,7 @@ func registryWarnings(swapped []*swap) []string {
 			if nodes[lost.Registry] == nil {
 				all = append(all, lost)
 			}
-			nodes[lost.Registry] = append(nodes[lost.Registry], s.node.Machine.Name)
+			nodes[lost.Registry] = append(nodes[lost.Registry], s.node.Name)
 			users[lost.Registry] = append(users[lost.Registry], lost.Workloads...)
 		}
 	}

@@ -39,7 +39,7 @@ func (s *saver) capture(ctx context.Context) (err error) {
 // findEtcdMember returns a control plane whose etcd member has quorum.
 func (s *saver) findEtcdMember(ctx context.Context) (n apiservers.Member, err error) {
 	for _, n := range s.running {
-		if !cluster.IsControlPlane(n.Node) {
+		if !n.IsControlPlane() {
 			break
 		}
 		if err = s.syncMember(ctx, n); err == nil {
@@ -54,7 +54,7 @@ func (s *saver) findEtcdMember(ctx context.Context) (n apiservers.Member, err er
 
 // syncMember uses a linearizable read to wait until the member has applied every acknowledged write.
 func (s *saver) syncMember(ctx context.Context, n apiservers.Member) error {
-	_, err := agentclient.Etcd(ctx, s.Env, n.Node, agentapi.Etcd{Action: agentapi.EtcdSync})
+	_, err := agentclient.Etcd(ctx, n.Node, agentapi.Etcd{Action: agentapi.EtcdSync})
 	return err
 }
 
@@ -62,7 +62,7 @@ func (s *saver) copyEtcd(ctx context.Context, n apiservers.Member) (err error) {
 	if err := s.syncMember(ctx, n); err != nil && !s.opt.Broken { // include the writes that pods made before they were frozen
 		return err
 	}
-	reply, err := agentclient.Etcd(ctx, s.Env, n.Node, agentapi.Etcd{Action: agentapi.EtcdSnapshot})
+	reply, err := agentclient.Etcd(ctx, n.Node, agentapi.Etcd{Action: agentapi.EtcdSnapshot})
 	s.etcd = reply.Snapshot
 	return err
 }

@@ -16,11 +16,11 @@ import (
 
 // saveImages saves one copy of each container image that was not preloaded in the node image.
 func (s *saver) saveImages(ctx context.Context, step status.Step) error {
-	all, err := clusterimages.Added(ctx, s.Provider, apiservers.MachinesIn(s.running), step)
+	all, err := clusterimages.Added(ctx, apiservers.MachinesIn(s.running), step)
 	if err != nil {
 		return err
 	}
-	loaded, err := load.Loaded(ctx, s.Provider, apiservers.MachinesIn(s.running))
+	loaded, err := load.Loaded(ctx, apiservers.MachinesIn(s.running))
 	if err != nil {
 		return err
 	}

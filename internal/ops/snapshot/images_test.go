@@ -41,13 +41,13 @@ func savedFrom(t *testing.T, builds buildOn) (nodes []string, saved []snapshotfm
 		return 0
 	}
 
-	machines, err := cluster.Existing(t.Context(), c, "c")
+	machines, err := cluster.Machines(t.Context(), c.Env, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
 	s := &saver{Env: c.Env, draft: snapshotfmt.NewDraft(t.TempDir())}
 	defer s.draft.Close()
-	if s.running, err = apiservers.Members(t.Context(), c, machines); err != nil {
+	if s.running, err = apiservers.Members(t.Context(), machines); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.saveImages(t.Context(), status.Discard); err != nil {

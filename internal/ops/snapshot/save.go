@@ -88,7 +88,7 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	}
 	var info *Info
 	how := change.Options{Kind: changespec.Snapshot, Cluster: opt.Cluster}
-	_, err := change.Run(ctx, env, how, func(ctx context.Context, _ *change.Cluster) (err error) {
+	_, err := change.Run(ctx, env, how, func(ctx context.Context, _ *change.Change) (err error) {
 		info, err = saveLocked(ctx, env, opt)
 		return err
 	})
@@ -125,11 +125,14 @@ func (s *saver) close(ctx context.Context, failed bool) error {
 }
 
 func (s *saver) findCluster(ctx context.Context) (err error) {
-	var machines []provider.Node
-	if machines, s.facts, err = cluster.MachinesOf(ctx, s.Provider, s.opt.Cluster); err != nil {
+	c, err := cluster.Open(ctx, s.Env, s.opt.Cluster)
+	if err != nil {
 		return err
 	}
-	if s.members, err = apiservers.Members(ctx, s.Provider, machines); err != nil {
+	if s.facts, err = c.Facts(ctx); err != nil {
+		return err
+	}
+	if s.members, err = apiservers.Members(ctx, c.Machines); err != nil {
 		return err
 	}
 	slices.SortFunc(s.members, func(a, b apiservers.Member) int { // worker-10 sorts after worker-9
@@ -149,7 +152,7 @@ func (s *saver) findRunning() error {
 			return cluster.PreconditionError(fmt.Errorf("%s is %s; all nodes must be running to save a snapshot", n.Name, n.State), "run kluster start %[1]s or kluster resume %[1]s", s.opt.Cluster)
 		}
 	}
-	if len(s.running) == 0 || !cluster.IsControlPlane(s.running[0].Node) {
+	if len(s.running) == 0 || !s.running[0].IsControlPlane() {
 		return apiservers.ErrNoAPI
 	}
 	return nil

@@ -13,7 +13,6 @@ import (
 	"github.com/kluster-project/kluster/configs/v1alpha1"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/hostport"
@@ -29,7 +28,7 @@ import (
 // readSetup reads the configuration and keys needed to recreate the nodes.
 func (s *saver) readSetup(ctx context.Context) error {
 	first := s.running[0]
-	text, err := innode.ReadFile(ctx, s.Provider, first.ID, nodespec.RecordFile)
+	text, err := first.ReadFile(ctx, nodespec.RecordFile)
 	if errors.Is(err, provider.ErrNotFound) {
 		return cluster.PreconditionError(fmt.Errorf("cluster %q was created by an older kluster version that did not record its configuration", s.opt.Cluster), "recreate the cluster with this version of kluster")
 	}
@@ -51,14 +50,14 @@ func (s *saver) readSetup(ctx context.Context) error {
 	return errors.Join(err, s.recordNodes(ctx))
 }
 
-func (s *saver) readKeys(ctx context.Context, from provider.Node) error {
-	files, err := provision.ReadKeys(ctx, s.Provider, from)
+func (s *saver) readKeys(ctx context.Context, from cluster.Node) error {
+	files, err := provision.ReadKeys(ctx, from)
 	s.setup.Keys = map[string][]byte{}
 	for name, f := range files {
 		s.setup.Keys[name] = f.Data
 	}
 	if err == nil && s.facts.Hardened {
-		s.setup.Encryption, err = innode.ReadFile(ctx, s.Provider, from.ID, kubeadm.EncryptionFile)
+		s.setup.Encryption, err = from.ReadFile(ctx, kubeadm.EncryptionFile)
 	}
 	return err
 }
@@ -77,13 +76,13 @@ func (s *saver) recordNodes(ctx context.Context) error {
 	was, is := s.setup.Config, &s.setup.Config
 	upgraded := was.Cluster.KubernetesVersion != s.facts.Kubernetes
 	is.Nodes, is.Cluster.KubernetesVersion = nil, s.facts.Kubernetes
-	for i, now := range cluster.DescribeLive(ctx, s.Provider, apiservers.MachinesIn(s.members)) {
+	for i, now := range cluster.DescribeLive(ctx, apiservers.MachinesIn(s.members)) {
 		conf := s.members[i].NodeConf
 		n := was.Another(conf.Role)
 		if at := slices.IndexFunc(was.Nodes, func(n clusterconfig.RecordedNode) bool { return n.Name == now.Name }); at >= 0 {
 			n = was.Nodes[at]
 		}
-		installed, err := imageparts.Manifest(ctx, s.Env, s.members[i].Node)
+		installed, err := imageparts.Manifest(ctx, s.members[i].Node)
 		if err != nil {
 			return err
 		}

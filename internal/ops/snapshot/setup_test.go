@@ -13,12 +13,12 @@ import (
 func TestSnapshotRecordsThatItsImageIsTheUsers(t *testing.T) {
 	for image, want := range map[string]bool{"example.test/node:1": true, nodespec.ImageRepository + ":v1.37.3": false} {
 		c := clustertest.NewCluster(t, clustertest.ThreeControlPlanes)
-		machines, err := cluster.Existing(t.Context(), c, "c")
+		machines, err := cluster.Machines(t.Context(), c.Env, "c")
 		if err != nil {
 			t.Fatal(err)
 		}
 		s := &saver{Env: c.Env}
-		if s.members, err = apiservers.Members(t.Context(), c, machines); err != nil {
+		if s.members, err = apiservers.Members(t.Context(), machines); err != nil {
 			t.Fatal(err)
 		}
 		s.setup.Config.Cluster.Image = image

@@ -20,7 +20,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/imagevolume"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
@@ -90,7 +89,7 @@ func openStore(ctx context.Context, env *cluster.Env, image string) (*store, err
 }
 
 func (s *store) run(ctx context.Context, in io.Reader, out io.Writer, args ...string) error {
-	return innode.Script(ctx, s.env.Provider, s.helper.ID, storeScript, provider.Command{Args: args, Dir: storeDir, Stdin: in, Bulk: in != nil, Stdout: out})
+	return s.helper.Script(ctx, storeScript, provider.Command{Args: args, Dir: storeDir, Stdin: in, Bulk: in != nil, Stdout: out})
 }
 
 // update runs a store.sh command that prints the stored snapshots, and refreshes s.snapshots.
@@ -138,7 +137,7 @@ func (s *store) put(ctx context.Context, saved *snapshotfmt.Snapshot) (added int
 // remove deletes the named snapshots and any unreferenced layers, then closes the store. If no
 // snapshots remain, it also removes the volume, unless another command has the store open.
 func (s *store) remove(ctx context.Context, names ...string) error {
-	users, err := s.env.Provider.Nodes(ctx, provider.Selector{clusterlock.BuildLabel: ""})
+	users, err := s.env.Select(ctx, provider.Selector{clusterlock.BuildLabel: ""})
 	if err := errors.Join(err, s.update(ctx, append([]string{"remove"}, names...)...), s.Close()); err != nil {
 		return err
 	}
@@ -170,7 +169,7 @@ func SweepHelpers(ctx context.Context, env *cluster.Env) error {
 	if err != nil || len(dead) == 0 {
 		return err
 	}
-	i := slices.IndexFunc(dead, func(n provider.Node) bool { return strings.HasPrefix(n.Name, nodeimages.HelperPrefix) })
+	i := slices.IndexFunc(dead, func(n cluster.Node) bool { return strings.HasPrefix(n.Name, nodeimages.HelperPrefix) })
 	if stored, err := imagevolume.StoresSnapshots(ctx, env.Provider); i < 0 || !stored {
 		return errors.Join(err, nodeimages.SweepBuilds(ctx, env))
 	}

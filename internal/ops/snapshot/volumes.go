@@ -34,9 +34,9 @@ func (s *saver) copyVolume(ctx context.Context, v localvolume.Volume) error {
 	s.archives[archiveKey(v)] = archive
 	s.archivesMu.Unlock()
 	if s.content.VolumeData {
-		return v.Archive(ctx, s.Env, archive)
+		return v.Archive(ctx, archive)
 	}
-	return v.ArchiveEmpty(ctx, s.Env, archive)
+	return v.ArchiveEmpty(ctx, archive)
 }
 
 func (s *saver) packVolumes(ctx context.Context) error {

@@ -54,35 +54,32 @@ func withoutNames(images []nodeimage.ConformanceImage, names []string) []nodeima
 
 // conformance holds two sets of images: those the conformance tests need, and those on the nodes.
 type conformance struct {
-	nodes  []provider.Node
+	nodes  []cluster.Node
 	facts  cluster.Facts
 	wanted []nodeimage.ConformanceImage
 	held   map[string][]imagestream.Listed // keyed by node name; running nodes only
 }
 
 func conformanceOf(ctx context.Context, env *cluster.Env, clusterName string) (c conformance, err error) {
-	if c.nodes, c.facts, err = cluster.MachinesOf(ctx, env.Provider, clusterName); err != nil {
+	if c, err = inspect(ctx, env, clusterName); err != nil {
 		return c, err
 	}
-	if c.wanted, err = nodeimage.ConformanceImages(c.facts.Kubernetes); err != nil {
-		return c, err
-	}
-	c.held, err = ImagesOnNodes(ctx, env, c.nodes)
+	c.wanted, err = nodeimage.ConformanceImages(c.facts.Kubernetes)
 	return c, err
 }
 
 // ImagesOnNodes returns the images on each running node, keyed by node name.
-func ImagesOnNodes(ctx context.Context, env *cluster.Env, nodes []provider.Node) (map[string][]imagestream.Listed, error) {
+func ImagesOnNodes(ctx context.Context, nodes []cluster.Node) (map[string][]imagestream.Listed, error) {
 	var mu sync.Mutex
 	held := map[string][]imagestream.Listed{}
-	err := xslices.Parallel(ctx, xslices.Filter(nodes, cluster.RunsContainers), func(ctx context.Context, n provider.Node) error {
-		runtime, err := cluster.RuntimeOf(ctx, env.Provider, n)
+	err := xslices.Parallel(ctx, xslices.Filter(nodes, cluster.Node.RunsContainers), func(ctx context.Context, n cluster.Node) error {
+		runtime, err := n.Runtime(ctx)
 		if err != nil {
 			return err
 		}
 		var out strings.Builder
 		args := append(slices.Clone(runtime.CrictlCommand), "images", "--output", "json")
-		if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: &out}); err != nil {
+		if err := n.Exec(ctx, provider.Command{Args: args, Stdout: &out}); err != nil {
 			return fmt.Errorf("listing images on node %s: %w", n.Name, err)
 		}
 		list, err := imagestream.ParseImages(out.String())
@@ -232,7 +229,7 @@ func tagged(tag string) func(imagestream.Listed) bool {
 
 // provideImages builds an archive of the missing images and loads it into each node that lacks at
 // least one of them.
-func provideImages(ctx context.Context, env *cluster.Env, nodes []provider.Node, f cluster.Facts, lacking map[string][]string, step status.Step) error {
+func provideImages(ctx context.Context, env *cluster.Env, nodes []cluster.Node, f cluster.Facts, lacking map[string][]string, step status.Step) error {
 	release, err := cache.UseCache(ctx, env.CacheDir)
 	if err != nil {
 		return err
@@ -257,6 +254,20 @@ func MissingAnywhere(lacking map[string][]string) []string {
 }
 
 // NodesMissingImages returns the nodes that are missing at least one image.
-func NodesMissingImages(nodes []provider.Node, lacking map[string][]string) []provider.Node {
-	return xslices.Filter(nodes, func(n provider.Node) bool { return len(lacking[n.Name]) > 0 })
+func NodesMissingImages(nodes []cluster.Node, lacking map[string][]string) []cluster.Node {
+	return xslices.Filter(nodes, func(n cluster.Node) bool { return len(lacking[n.Name]) > 0 })
+}
+
+// inspect finds the images that a cluster's nodes have.
+func inspect(ctx context.Context, env *cluster.Env, name string) (conformance, error) {
+	c, err := cluster.Open(ctx, env, name)
+	if err != nil {
+		return conformance{}, err
+	}
+	facts, err := c.Facts(ctx)
+	if err != nil {
+		return conformance{}, err
+	}
+	held, err := ImagesOnNodes(ctx, c.Machines)
+	return conformance{nodes: c.Machines, facts: facts, held: held}, err
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/load/runtimestore"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/node-image/cache"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // copiedImages returns the test images that a swap or "node add" has copied, keyed by node name. A
@@ -32,14 +31,14 @@ func copiedImages(ctx context.Context, env *cluster.Env, c conformance) (map[str
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range xslices.Filter(c.nodes, cluster.RunsContainers) {
+	for _, n := range xslices.Filter(c.nodes, cluster.Node.RunsContainers) {
 		for _, original := range originals {
 			ref := original.Names[0]
 			at := slices.IndexFunc(c.held[n.Name], tagged(ref))
 			if at < 0 || c.held[n.Name][at].ID == original.ID.String() {
 				continue
 			}
-			config, err := configOf(ctx, env.Provider, n, c.held[n.Name][at].ID)
+			config, err := configOf(ctx, n, c.held[n.Name][at].ID)
 			if err != nil {
 				return nil, fmt.Errorf("inspecting %s on node %s: %w", ref, n.Name, err)
 			}
@@ -69,12 +68,12 @@ func originalImages(ctx context.Context, env *cluster.Env, kubernetes string, re
 	return source.Images(), nil
 }
 
-func configOf(ctx context.Context, p provider.Provider, n provider.Node, id string) ([]byte, error) {
-	runtime, err := cluster.RuntimeOf(ctx, p, n)
+func configOf(ctx context.Context, n cluster.Node, id string) ([]byte, error) {
+	runtime, err := n.Runtime(ctx)
 	if err != nil {
 		return nil, err
 	}
-	image, err := runtimestore.Store{Provider: p, Node: n, Runtime: runtime}.Open(ctx, id)
+	image, err := runtimestore.Store{Node: n, Runtime: runtime}.Open(ctx, id)
 	if err != nil {
 		return nil, err
 	}

@@ -29,7 +29,7 @@ const (
 func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Placed, err error) {
 	step := env.Reporter.Step("Loading cri-tools images", 0)
 	defer func() { step.End(err) }()
-	nodes, _, err := cluster.MachinesOf(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return nil, err
 	}
@@ -46,13 +46,13 @@ func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Pl
 	if err != nil {
 		return nil, err
 	}
-	for _, n := range xslices.Filter(nodes, cluster.RunsContainers) {
+	for _, n := range xslices.Filter(c.Machines, cluster.Node.RunsContainers) {
 		if opts.Offline || opts.Downloads.Disabled() != "" {
-			if err := blockRegistries(ctx, env, n, images.Registries); err != nil {
+			if err := blockRegistries(ctx, n, images.Registries); err != nil {
 				return nil, err
 			}
 		}
-		if err := serveInNode(ctx, env, n, images, images.Registries); err != nil {
+		if err := serveInNode(ctx, n, images, images.Registries); err != nil {
 			return nil, fmt.Errorf("setting up registry in node %s: %w", n.Name, err)
 		}
 	}
@@ -64,23 +64,23 @@ func PrepareCRI(ctx context.Context, env *cluster.Env, name string) (placed []Pl
 
 // serveInNode starts a registry in a node. The node then pulls from it instead of from the given
 // upstream registries.
-func serveInNode(ctx context.Context, env *cluster.Env, n provider.Node, archive nodeimages.Archive, registries []string) error {
+func serveInNode(ctx context.Context, n cluster.Node, archive nodeimages.Archive, registries []string) error {
 	stream := nodeimages.StreamOf(archive)
 	defer stream.Close()
-	if err := env.Provider.CopyTo(ctx, n.ID, registry.ImagesDir, stream); err != nil {
+	if err := n.Env.Provider.CopyTo(ctx, n.ID, registry.ImagesDir, stream); err != nil {
 		return fmt.Errorf("copying images: %w", err)
 	}
-	if err := mirrorLocally(ctx, env, n, registries); err != nil {
+	if err := mirrorLocally(ctx, n, registries); err != nil {
 		return err
 	}
 	serve := []string{nodespec.NodeBinary, "registry", registry.ImagesDir, strings.TrimPrefix(criRegistryURL, "http://")}
 	start := append([]string{"systemd-run", "--quiet", "--unit", criRegistry}, serve...)
-	if err := env.Provider.Exec(ctx, n.ID, provider.Command{Args: start}); err != nil {
+	if err := n.Exec(ctx, provider.Command{Args: start}); err != nil {
 		return fmt.Errorf("starting registry: %w", err)
 	}
-	return registry.WaitForRegistry(ctx, env, n, criRegistryURL, func(ctx context.Context) error {
+	return registry.WaitForRegistry(ctx, n, criRegistryURL, func(ctx context.Context) error {
 		isActive := provider.Command{Args: []string{"systemctl", "is-active", "--quiet", criRegistry}}
-		if env.Provider.Exec(ctx, n.ID, isActive) == nil {
+		if n.Exec(ctx, isActive) == nil {
 			return nil
 		}
 		return fmt.Errorf("the registry exited; for its logs, run: kluster exec %s -- journalctl --unit %s", n.Name, criRegistry)
@@ -88,19 +88,19 @@ func serveInNode(ctx context.Context, env *cluster.Env, n provider.Node, archive
 }
 
 // blockRegistries maps the hostnames of registries to 127.0.0.1, so that pulls cannot fall back to upstream.
-func blockRegistries(ctx context.Context, env *cluster.Env, n provider.Node, registries []string) error {
+func blockRegistries(ctx context.Context, n cluster.Node, registries []string) error {
 	line := "127.0.0.1 " + strings.Join(registries, " ")
 	name := provider.Command{Args: []string{"sh", "-c", "echo " + shellescape.Quote(line) + " >> /etc/hosts"}}
-	if err := env.Provider.Exec(ctx, n.ID, name); err != nil {
+	if err := n.Exec(ctx, name); err != nil {
 		return fmt.Errorf("adding registry hosts to /etc/hosts of node %s: %w", n.Name, err)
 	}
 	return nil
 }
 
 // mirrorLocally makes the in-node registry the mirror for the given registries.
-func mirrorLocally(ctx context.Context, env *cluster.Env, n provider.Node, registries []string) error {
+func mirrorLocally(ctx context.Context, n cluster.Node, registries []string) error {
 	list := xslices.Map(registries, func(host string) nodespec.Mirror {
 		return nodespec.Mirror{Of: host, Endpoints: []string{criRegistryURL}}
 	})
-	return registry.SetMirrors(ctx, env, []provider.Node{n}, nodespec.MirrorsOfCluster, list)
+	return registry.SetMirrors(ctx, []cluster.Node{n}, nodespec.MirrorsOfCluster, list)
 }

@@ -19,15 +19,12 @@ func servedIn(t *testing.T, runtime string, handle func(command string) int) (re
 	t.Helper()
 	p := clustertest.Connected(t, strings.TrimPrefix(registry.ImagesDir, "/")+"/none")
 	env := clustertest.Env(t, p)
-	nodes, _, err := cluster.MachinesOf(t.Context(), env.Provider, "c")
-	if err != nil {
-		t.Fatal(err)
-	}
+	nodes := clustertest.Open(t, env).Machines
 	p.Handle = func(_ context.Context, _ provider.Node, cmd provider.Command) int {
 		commands = append(commands, strings.Join(cmd.Args, " "))
 		return handle(commands[len(commands)-1])
 	}
-	i := slices.IndexFunc(nodes, func(n provider.Node) bool { return n.Name == "c-control-plane-1" })
+	i := slices.IndexFunc(nodes, func(n cluster.Node) bool { return n.Name == "c-control-plane-1" })
 	node := nodes[i]
 	label, err := cluster.Facts{Runtime: runtime}.Label()
 	if err != nil {
@@ -35,8 +32,8 @@ func servedIn(t *testing.T, runtime string, handle func(command string) int) (re
 	}
 	node.Labels[nodespec.LabelSpec] = label
 	registries := []string{"gcr.io", "registry.k8s.io"}
-	if err = blockRegistries(t.Context(), env, node, registries); err == nil {
-		err = serveInNode(t.Context(), env, node, clustertest.Archive("sha256:1"), registries)
+	if err = blockRegistries(t.Context(), node, registries); err == nil {
+		err = serveInNode(t.Context(), node, clustertest.Archive("sha256:1"), registries)
 	}
 	return func(name string) (string, error) {
 		text, err := p.ReadFile(node.ID, name)

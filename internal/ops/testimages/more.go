@@ -21,20 +21,17 @@ type Set struct {
 
 // Load loads test images into a cluster, which may have another version, and describes them.
 func Load(ctx context.Context, env *cluster.Env, name string, set Set) ([]Placed, error) {
-	c := conformance{wanted: set.Images}
-	var err error
-	if c.nodes, c.facts, err = cluster.MachinesOf(ctx, env.Provider, name); err != nil {
+	c, err := inspect(ctx, env, name)
+	if err != nil {
 		return nil, err
 	}
+	c.wanted = set.Images
 	c.facts.Kubernetes = set.Kubernetes
-	if c.held, err = ImagesOnNodes(ctx, env, c.nodes); err != nil {
-		return nil, err
-	}
 	if err := c.load(ctx, env, "Loading more test images"); err != nil {
 		return nil, err
 	}
 
-	if c.held, err = ImagesOnNodes(ctx, env, c.nodes); err != nil {
+	if c.held, err = ImagesOnNodes(ctx, c.nodes); err != nil {
 		return nil, err
 	}
 	return c.placed(ctx, env)
@@ -48,20 +45,20 @@ const pullAttempts = 3
 
 // TryPull pulls an image on a node that lacks it. It returns the runtime's reason if that fails.
 func TryPull(ctx context.Context, env *cluster.Env, name, ref string) (reason string, err error) {
-	nodes, _, err := cluster.MachinesOf(ctx, env.Provider, name)
+	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
 		return "", err
 	}
-	held, err := ImagesOnNodes(ctx, env, nodes)
+	held, err := ImagesOnNodes(ctx, c.Machines)
 	if err != nil {
 		return "", err
 	}
-	lacking := NodesMissingImages(nodes, MissingImages([]string{ref}, held))
+	lacking := NodesMissingImages(c.Machines, MissingImages([]string{ref}, held))
 	if len(lacking) == 0 {
 		return "", nil
 	}
 	node := lacking[len(lacking)-1] // workers come last
-	runtime, err := cluster.RuntimeOf(ctx, env.Provider, node)
+	runtime, err := node.Runtime(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -72,7 +69,7 @@ func TryPull(ctx context.Context, env *cluster.Env, name, ref string) (reason st
 	err = wait.Backoff{Tries: pullAttempts}.Retry(pulling, func() error {
 		var stderr strings.Builder
 		command := provider.Command{Args: append(slices.Clone(runtime.CrictlCommand), "pull", ref), Stderr: &stderr}
-		err := env.Provider.Exec(pulling, node.ID, command)
+		err := node.Exec(pulling, command)
 		if err == nil || pulling.Err() != nil { // an attempt that ran out of time keeps the earlier reason
 			return err
 		}

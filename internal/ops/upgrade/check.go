@@ -25,7 +25,7 @@ import (
 
 // planNodes returns the cluster's nodes, control planes first, or an error if they cannot be
 // upgraded. It resolves opt.To and does not change the cluster.
-func planNodes(ctx context.Context, c *change.Cluster, opt *Options) ([]*node, error) {
+func planNodes(ctx context.Context, c *change.Change, opt *Options) ([]*node, error) {
 	ctx, cancel := c.Limit(ctx)
 	defer cancel()
 	catalog, err := nodeimage.LoadCatalog()
@@ -49,7 +49,7 @@ func planNodes(ctx context.Context, c *change.Cluster, opt *Options) ([]*node, e
 			err = n.checkMounts(ctx)
 		}
 		if err == nil && n.due() {
-			err = cluster.RefuseReplaced(ctx, n.drain.Provider, n.drain.Machine, "an upgrade", isUpgraded)
+			err = n.drain.Node.RefuseReplaced(ctx, "an upgrade", isUpgraded)
 		}
 	}
 	if err == nil {
@@ -67,7 +67,7 @@ func isUpgraded(r nodespec.Replacement) bool {
 }
 
 // inspect returns the cluster's nodes with their current versions, control planes first.
-func inspect(ctx context.Context, c *change.Cluster, opt Options) (nodes []*node, err error) {
+func inspect(ctx context.Context, c *change.Change, opt Options) (nodes []*node, err error) {
 	machines := c.Machines
 	if err := cluster.RequireRunning(machines...); err != nil {
 		return nil, fmt.Errorf("%w, but all nodes must be running for an upgrade", err)
@@ -75,10 +75,10 @@ func inspect(ctx context.Context, c *change.Cluster, opt Options) (nodes []*node
 	if err := c.Connect(ctx); err != nil {
 		return nil, err
 	}
-	workers := slices.DeleteFunc(c.Nodes(), cluster.IsControlPlane)
-	for i, machine := range slices.Concat(xslices.Filter(machines, cluster.IsControlPlane), workers) {
-		n := &node{opt: opt, first: i == 0, drain: c.Node(machine), hasFailed: c.HasFailed(machine.Name)}
-		if n.installed, err = imageparts.Manifest(ctx, c.Env, machine); err != nil {
+	workers := slices.DeleteFunc(c.Nodes(), cluster.Node.IsControlPlane)
+	for i, machine := range slices.Concat(xslices.Filter(machines, cluster.Node.IsControlPlane), workers) {
+		n := &node{opt: opt, first: i == 0, drain: c.Drain(machine), hasFailed: c.HasFailed(machine.Name)}
+		if n.installed, err = imageparts.Manifest(ctx, machine); err != nil {
 			return nil, err
 		}
 		n.from = cluster.KubeletOf(n.installed)
@@ -91,15 +91,15 @@ func inspect(ctx context.Context, c *change.Cluster, opt Options) (nodes []*node
 // version skew policy.
 func (n *node) checkVersion(catalog *nodeimage.Catalog, clusterVersion string) error {
 	from, to := n.from, n.opt.To
-	has := fmt.Sprintf("node %s runs Kubernetes %s", n.drain.Machine.Name, from)
+	has := fmt.Sprintf("node %s runs Kubernetes %s", n.drain.Node.Name, from)
 	if semver.Compare(from, to) > 0 {
 		return &cluster.InputError{Err: failure.With(fmt.Errorf("%s and cannot be downgraded to %s", has, to),
 			failure.Hint("create a new cluster: kluster create --kubernetes-version %s", to))}
 	}
-	if !cluster.IsControlPlane(n.drain.Machine) {
+	if !n.drain.Node.IsControlPlane() {
 		// Control planes are upgraded first, so the old kubelet must work with the new API servers.
 		if err := clusterconfig.CheckSkew(from, to); err != nil {
-			return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Machine.Name, err),
+			return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Node.Name, err),
 				failure.Hint("upgrade its kubelet to the cluster's version first: kluster upgrade --to %s", clusterVersion))}
 		}
 		return nil
@@ -118,11 +118,11 @@ func (n *node) checkVersion(catalog *nodeimage.Catalog, clusterVersion string) e
 
 // checkRuntime rejects an upgrade to a kubelet that cannot use the node's container runtime.
 func (n *node) checkRuntime(ctx context.Context, catalog *nodeimage.Catalog) error {
-	runtime, err := cluster.RuntimeOf(ctx, n.drain.Provider, n.drain.Machine)
+	runtime, err := n.drain.Node.Runtime(ctx)
 	if err != nil {
 		return err
 	}
-	localBuilds, err := cluster.Replacements(ctx, n.drain.Provider, n.drain.Machine)
+	localBuilds, err := n.drain.Node.Replacements(ctx)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (n *node) checkRuntime(ctx context.Context, catalog *nodeimage.Catalog) err
 	if err := runtime.CheckKubelet(n.opt.To, releases); err != nil {
 		swap := "kluster runtime swap --cluster " + n.opt.Cluster + " --all --to "
 		newest := cri.Text(runtime.Name, cri.Versions{runtime.Name: catalog.KnownRuntimes()[runtime.Name][0]})
-		return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Machine.Name, err),
+		return &cluster.InputError{Err: failure.With(fmt.Errorf("node %s: %w", n.drain.Node.Name, err),
 			failure.Hint("first run: %s%s (without downloads, swap to %s, and back after the upgrade)", swap, newest, cri.Default))}
 	}
 	if note := cri.SkewNote(runtime.Name, nodeimages.VersionsOf(n.installed), n.opt.To); note != "" && n.first {
@@ -150,7 +150,7 @@ func minor(version string) (n int) {
 
 // checkDrainable returns an error if a node cannot be drained. It stops checking at a node that is
 // half upgraded, because that node may be down and make the rest appear undrainable.
-func checkDrainable(ctx context.Context, c *change.Cluster, nodes []*node) (err error) {
+func checkDrainable(ctx context.Context, c *change.Change, nodes []*node) (err error) {
 	for _, n := range nodes {
 		if n.hasFailed {
 			n.drain.HalfChanged = true
@@ -166,7 +166,7 @@ func checkDrainable(ctx context.Context, c *change.Cluster, nodes []*node) (err 
 			return nil
 		}
 		if err := c.Refuse(ctx, n.drain); err != nil {
-			return fmt.Errorf("node %s: %w", n.drain.Machine.Name, err)
+			return fmt.Errorf("node %s: %w", n.drain.Node.Name, err)
 		}
 	}
 	return nil

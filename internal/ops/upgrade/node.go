@@ -12,12 +12,11 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/nodeupgrade"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // node is a node of the cluster that is being upgraded.
 type node struct {
-	drain     *drain.Node
+	drain     *drain.Drain
 	opt       Options
 	installed nodespec.Manifest
 	from      string // current kubelet version; a worker's may be older than the cluster's
@@ -30,14 +29,14 @@ type node struct {
 func (n *node) due() bool { return n.hasFailed || nodeupgrade.IsDue(n.installed, n.opt.To) }
 
 // prepareWayBack brings the API back if the upgrade undoes a failed one, because all further steps need it.
-func (n *node) prepareWayBack(ctx context.Context, c *change.Cluster) error {
+func (n *node) prepareWayBack(ctx context.Context, c *change.Change) error {
 	if !n.hasFailed || n.from != n.opt.To {
 		return nil
 	}
 	ctx, cancel := c.Limit(ctx)
 	defer cancel()
 	return steps.Do(ctx, c.Reporter, "old kubelet", "Starting the kubelet of "+n.from, func(ctx context.Context, _ status.Step) error {
-		return nodeupgrade.RestoreKubelet(ctx, n.drain)
+		return nodeupgrade.RestoreKubelet(ctx, n.drain.Node)
 	})
 }
 
@@ -47,10 +46,10 @@ const rollbackTimeout = 10 * time.Minute
 // turn upgrades the node. Only the first control plane of an HA cluster is rolled back on failure.
 // Later nodes cannot be, because the cluster-wide configuration is already upgraded. Nor can a
 // single control plane, because kubeadm needs a working API server.
-func (n *node) turn(machines []provider.Node) change.Turn[*nodeupgrade.Node] {
-	name := n.drain.Machine.Name
+func (n *node) turn() change.Turn[*nodeupgrade.Node] {
+	name := n.drain.Node.Name
 	if !n.due() {
-		return change.Turn[*nodeupgrade.Node]{Node: n.drain, Skip: name + " already runs " + n.opt.To}
+		return change.Turn[*nodeupgrade.Node]{Drain: n.drain, Skip: name + " already runs " + n.opt.To}
 	}
 	back := steps.Back{Time: rollbackTimeout, Untouched: "run the same command again to resume the upgrade"}
 	if n.first && n.drain.IsHAControlPlane() {
@@ -60,7 +59,7 @@ func (n *node) turn(machines []provider.Node) change.Turn[*nodeupgrade.Node] {
 
 	plan := n.plan()
 	return change.Turn[*nodeupgrade.Node]{
-		Node: n.drain, State: nodeupgrade.New(n.drain, plan, machines), Title: "Upgrading " + name + " to " + n.opt.To,
+		Drain: n.drain, State: nodeupgrade.New(n.drain, plan), Title: "Upgrading " + name + " to " + n.opt.To,
 		Change: &change.NodeChange{
 			From: change.Software{Kubernetes: n.from}, To: change.Software{Kubernetes: n.opt.To}, Upgrade: &plan,
 		},

@@ -15,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 	"github.com/kluster-project/kluster/node-image/cache"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // parts holds the binaries and images of a Kubernetes version.
@@ -36,7 +35,7 @@ func collectParts(ctx context.Context, env *cluster.Env, opt Options, like *node
 	if err != nil {
 		return nil, err
 	}
-	runtime, err := cluster.RuntimeOf(ctx, env.Provider, like.drain.Machine)
+	runtime, err := like.drain.Node.Runtime(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -66,10 +65,10 @@ func (p *parts) close() {
 
 // distribute copies the new binaries and images to the nodes to upgrade, without affecting pods.
 func (p *parts) distribute(ctx context.Context, nodes []*node) error {
-	var to []provider.Node
+	var to []cluster.Node
 	for _, n := range nodes {
 		if n.due() {
-			n.parts, to = p, append(to, n.drain.Machine)
+			n.parts, to = p, append(to, n.drain.Node)
 		}
 	}
 	limit := time.Duration(len(to)) * nodes[0].opt.Timeout
@@ -89,13 +88,13 @@ func (p *parts) distribute(ctx context.Context, nodes []*node) error {
 }
 
 // supplyImages gives every node the cluster's images, because drained pods can move to any of them.
-func supplyImages(ctx context.Context, first *drain.Node) error {
-	images, err := clusterimages.Survey(ctx, first.Env, first.Client, first.Cluster)
+func supplyImages(ctx context.Context, first *drain.Drain) error {
+	images, err := clusterimages.Survey(ctx, first.Env, first.Client, first.Nodes())
 	if err != nil || !images.AnyShared() {
 		return err
 	}
 	step := first.Reporter.Step("Copying images", 0)
-	err = images.SupplyAll(ctx, first.Cluster, step)
+	err = images.SupplyAll(ctx, first.Nodes(), step)
 	step.End(err)
 	return err
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/change"
-	"github.com/kluster-project/kluster/internal/ops/nodeupgrade"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 )
@@ -74,7 +73,7 @@ func (r *run) close() {
 }
 
 // prepare finds or builds the new version, unless the upgrade would be refused.
-func (r *run) prepare(ctx context.Context, c *change.Cluster) error {
+func (r *run) prepare(ctx context.Context, c *change.Change) error {
 	nodes, err := planNodes(ctx, c, &r.opt)
 	if err != nil {
 		return err
@@ -91,7 +90,7 @@ func (r *run) prepare(ctx context.Context, c *change.Cluster) error {
 	return nil
 }
 
-func (r *run) upgradeAll(ctx context.Context, c *change.Cluster) error {
+func (r *run) upgradeAll(ctx context.Context, c *change.Change) error {
 	nodes, err := planNodes(ctx, c, &r.opt)
 	if err != nil {
 		return err
@@ -113,7 +112,7 @@ func (r *run) upgradeAll(ctx context.Context, c *change.Cluster) error {
 		}
 	}
 
-	turns := xslices.Map(nodes, func(n *node) change.Turn[*nodeupgrade.Node] { return n.turn(c.Machines) })
+	turns := xslices.Map(nodes, (*node).turn)
 	took, err := change.Roll(ctx, c, turns)
 	for i, duration := range took {
 		r.done = append(r.done, nodes[i].result(c.Recovered(), duration))
@@ -126,12 +125,12 @@ func namesToStop(due []*node) []string {
 	if slices.ContainsFunc(due, func(n *node) bool { return n.drain.HalfChanged }) {
 		return nil
 	}
-	return xslices.Map(due, func(n *node) string { return n.drain.Machine.Name })
+	return xslices.Map(due, func(n *node) string { return n.drain.Node.Name })
 }
 
 // result counts a node as upgraded if the command that this one continues has done that.
 func (n *node) result(recovered []*change.NodeChange, took time.Duration) Upgraded {
-	result := Upgraded{Node: n.drain.Machine.Name, From: n.from, To: n.opt.To, Upgraded: n.due(), Seconds: took.Seconds()}
+	result := Upgraded{Node: n.drain.Node.Name, From: n.from, To: n.opt.To, Upgraded: n.due(), Seconds: took.Seconds()}
 	for _, earlier := range recovered {
 		if earlier.Name == result.Node && earlier.To.Kubernetes == result.To {
 			result.From = earlier.From.Kubernetes

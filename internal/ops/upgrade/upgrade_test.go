@@ -264,7 +264,7 @@ func (a *aging) upgrade(t *testing.T, version string) ([]Upgraded, error) {
 // state describes the cluster's version, and each node's versions, cordon and annotations.
 func (a *aging) state(t *testing.T) string {
 	t.Helper()
-	info, err := clusterstate.Inspect(t.Context(), a.env.Provider, "c")
+	info, err := clusterstate.Inspect(t.Context(), a.env, "c")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -315,15 +315,15 @@ func TestUpgrade(t *testing.T) {
 	if diff := cmp.Diff(want, done) + cmp.Diff(commands, a.commands) + cmp.Diff(serving, a.serving) + cmp.Diff(upgraded, a.state(t)); diff != "" {
 		t.Error(diff)
 	}
-	_, facts, err := cluster.MachinesOf(t.Context(), a.env.Provider, "c")
+	facts, err := clustertest.Open(t, a.env).Facts(t.Context())
 	if err != nil || facts.Kubernetes != to {
 		t.Errorf("%+v, %v", facts, err)
 	}
-	worker, err := cluster.Machine(t.Context(), a.env.Provider, "c", "c-a-worker")
+	worker, err := cluster.Machine(t.Context(), a.env, "c", "c-a-worker")
 	if err != nil {
 		t.Fatal(err)
 	}
-	installed, err := cluster.InstalledManifest(t.Context(), a.env.Provider, worker)
+	installed, err := worker.InstalledManifest(t.Context())
 	if err != nil || installed.Components[0].Version != to || installed.Components[1].Version != "older" || len(installed.Images) != 1 {
 		t.Errorf("%+v, %v", installed, err)
 	}
@@ -481,7 +481,7 @@ func TestOlderKubelets(t *testing.T) {
 	for _, version := range []string{from, to} {
 		a := newAging(t)
 		a.hold(t, version)
-		worker, err := cluster.Machine(t.Context(), a.env.Provider, "c", "c-a-worker")
+		worker, err := cluster.Machine(t.Context(), a.env, "c", "c-a-worker")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -519,7 +519,7 @@ func TestFits(t *testing.T) {
 		{worker, "v1.34.4", "v1.37.3", ""},
 		{worker, "v1.33.13", "v1.37.3", "first: kluster upgrade --to v1.36.8"},
 	} {
-		n := &node{opt: Options{To: tt.to}, from: tt.from, drain: &drain.Node{Machine: provider.Node{Labels: map[string]string{nodespec.LabelRole: string(tt.role)}}}}
+		n := &node{opt: Options{To: tt.to}, from: tt.from, drain: &drain.Drain{Node: cluster.Node{Node: provider.Node{Labels: map[string]string{nodespec.LabelRole: string(tt.role)}}}}}
 		err := n.checkVersion(catalog, "v1.36.8")
 		if input := new(cluster.InputError); errors.As(err, &input) != (tt.hint != "") || !strings.Contains(strings.Join(failure.Hints(err), ""), tt.hint) {
 			t.Errorf("%s to %s: %v, %q", tt.from, tt.to, err, failure.Hints(err))

@@ -19,7 +19,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 )
 
 const (
@@ -105,7 +104,7 @@ func CheckRunnable(ctx context.Context, line string) error {
 }
 
 func writeKubeconfig(ctx context.Context, env *cluster.Env, clusterName, file string) error {
-	conf, err := apiaccess.Kubeconfig(ctx, env, clusterName, false)
+	conf, err := cluster.Kubeconfig(ctx, env, clusterName, false)
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func (n *notes) Note(format string, args ...any) {
 func newCluster(t *testing.T) (env *cluster.Env, printed *notes, artifacts string) {
 	t.Helper()
 	c := clustertest.NewCluster(t, clustertest.ThreeControlPlanes)
-	machines, err := cluster.Existing(t.Context(), c, "c")
+	machines, err := cluster.Machines(t.Context(), c.Env, "c")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
@@ -27,10 +26,6 @@ const (
 
 // Options describes the command that a Check follows.
 type Options struct {
-	Cluster string
-	// Client is nil if there is none. ClientErr then says why, and the verdict has that error.
-	Client    kubernetes.Interface
-	ClientErr error
 	// Trial is true for swaps and upgrades, which put workloads on new software.
 	Trial bool
 	// Watch is how long pods must keep working after a trial. It is at least DefaultWatch.
@@ -41,9 +36,9 @@ type Options struct {
 
 // Check follows the workloads of a cluster through one command. It is not safe for concurrent use.
 type Check struct {
-	env   *cluster.Env
-	opt   Options
-	judge *judge
+	cluster *cluster.Cluster
+	opt     Options
+	judge   *judge
 	// clockAhead converts the host's times to the nodes' clock.
 	clockAhead time.Duration
 	// latest is the last State, and fullRead the last time at which more than its pods was read.
@@ -53,10 +48,10 @@ type Check struct {
 	err error
 }
 
-func newCheck(ctx context.Context, env *cluster.Env, opt Options, timeout time.Duration) *Check {
+func newCheck(ctx context.Context, opened *cluster.Cluster, opt Options, timeout time.Duration) *Check {
 	opt.Watch = max(opt.Watch, DefaultWatch)
-	c := &Check{env: env, opt: opt, judge: newJudge(opt), err: opt.ClientErr}
-	c.clockAhead = provider.ClockAhead(ctx, env.Provider)
+	c := &Check{cluster: opened, opt: opt, judge: newJudge(opt), err: opened.Connect(ctx)}
+	c.clockAhead = provider.ClockAhead(ctx, opened.Provider)
 	if c.err == nil {
 		c.readBefore(ctx, timeout)
 	}
@@ -66,7 +61,7 @@ func newCheck(ctx context.Context, env *cluster.Env, opt Options, timeout time.D
 func (c *Check) readBefore(ctx context.Context, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	before, err := Read(ctx, c.opt.Client)
+	before, err := Read(ctx, c.cluster.Client)
 	if err != nil {
 		c.err = err
 		return
@@ -79,12 +74,12 @@ func (c *Check) now() time.Time { return time.Now().Add(c.clockAhead) }
 
 // Begin measures the workloads before a change. It does not fail, because the command may be repairing
 // the cluster. If the API does not respond, the verdict says so.
-func Begin(ctx context.Context, env *cluster.Env, opt Options) *Check {
+func Begin(ctx context.Context, opened *cluster.Cluster, opt Options) *Check {
 	timeout := baselineTimeout
 	if opt.Trial {
 		timeout = apiTimeout
 	}
-	c := newCheck(ctx, env, opt, timeout)
+	c := newCheck(ctx, opened, opt, timeout)
 	began := c.Before().at
 	if opt.Trial {
 		c.awaitProof(ctx, began)
@@ -108,7 +103,7 @@ func (c *Check) awaitProof(ctx context.Context, began time.Time) {
 	if !isProving {
 		return
 	}
-	step := c.env.Reporter.Step("Watching pods that have just started", 0)
+	step := c.cluster.Reporter.Step("Watching pods that have just started", 0)
 	defer func() { step.End(c.err) }()
 
 	for isProving && c.err == nil && c.now().Sub(began) < longestRun {
@@ -133,8 +128,8 @@ func (c *Check) measureBefore(ctx context.Context) {
 
 // BeginAfter is like Begin for a command that could not measure first. Without Options.Inherited, it expects
 // the pods that are older than since, which holds the host time at which each node booted or resumed.
-func BeginAfter(ctx context.Context, env *cluster.Env, opt Options, since map[string]time.Time) *Check {
-	c := newCheck(ctx, env, opt, apiTimeout)
+func BeginAfter(ctx context.Context, opened *cluster.Cluster, opt Options, since map[string]time.Time) *Check {
+	c := newCheck(ctx, opened, opt, apiTimeout)
 	if len(opt.Inherited.Workloads) > 0 {
 		c.judge.inherit(opt.Inherited)
 		return c
@@ -171,7 +166,7 @@ func (c *Check) RestartedAt(node string, at time.Time) {
 	c.judge.advance(at)
 }
 
-// IsBroken implements drain.Node.IsBroken. Once ctx has timed out, no evidence is needed.
+// IsBroken implements drain.Drain.IsBroken. Once ctx has timed out, no evidence is needed.
 func (c *Check) IsBroken(ctx context.Context, pods []corev1.Pod) bool {
 	isOver := hasTimedOut(ctx)
 	if isOver {
@@ -191,7 +186,7 @@ func (c *Check) Await(ctx context.Context, timeout time.Duration) *Verdict {
 	if c.opt.Trial {
 		timeout += c.opt.Watch
 	}
-	step := c.env.Reporter.Step("Waiting for workloads", 0)
+	step := c.cluster.Reporter.Step("Waiting for workloads", 0)
 	verdict := c.conclude(ctx, timeout, step)
 	if verdict.Ready {
 		step.End(nil)
@@ -217,7 +212,7 @@ func (c *Check) conclude(ctx context.Context, timeout time.Duration, step status
 	case verdict.Ready:
 		verdict.Ready, verdict.Error = false, "requests to Services may fail: "+w.trafficErr.Error()
 	default: // a broken workload, such as kube-proxy, may be the reason
-		c.env.Reporter.Note("warning: requests to Services may fail: %v", w.trafficErr)
+		c.cluster.Reporter.Note("warning: requests to Services may fail: %v", w.trafficErr)
 	}
 	return verdict
 }

@@ -12,6 +12,8 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	k8sruntime "k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/kubernetes"
 	ktesting "k8s.io/client-go/testing"
 
 	"github.com/kluster-project/kluster/internal/base/steps"
@@ -321,7 +323,7 @@ func TestTheProgressLineNamesWhatIsStarting(t *testing.T) {
 		t.Helper()
 		f := newFixture(t)
 		withDatabase(f)
-		check := Begin(t.Context(), f.Env, f.options(true))
+		check := Begin(t.Context(), f.open(), f.options(true))
 		f.setPod("db", runningFor(0))
 		f.setPod("web", waiting("PodInitializing"))
 		printed := newNotes()
@@ -692,7 +694,7 @@ func TestOtherCommands(t *testing.T) {
 		f.setPod("web", runningFor(time.Second))
 		began := time.Now()
 
-		got, _ := f.end(Begin(t.Context(), f.Env, f.options(false)))
+		got, _ := f.end(Begin(t.Context(), f.open(), f.options(false)))
 
 		f.expect(got, "web=working")
 		f.expectWait(time.Since(began), 0)
@@ -702,7 +704,7 @@ func TestOtherCommands(t *testing.T) {
 		f := newFixture(t)
 		f.setPod("web", runningFor(time.Hour), unreadyFor(time.Hour))
 
-		got, _ := f.end(Begin(t.Context(), f.Env, f.options(false)))
+		got, _ := f.end(Begin(t.Context(), f.open(), f.options(false)))
 
 		if text := textOf(got); got.Fails() || strings.Count(text, "\n") != 1 || f.measurements > 0 {
 			t.Errorf("got Fails() = %t, %d measurements and %q; want false, none and one line", got.Fails(), f.measurements, text)
@@ -711,7 +713,7 @@ func TestOtherCommands(t *testing.T) {
 	clustertest.InBubble(t, "the exit in a node's restart is not a cause", func(t *testing.T) {
 		t.Helper()
 		f := newFixture(t)
-		check := Begin(t.Context(), f.Env, f.options(false))
+		check := Begin(t.Context(), f.open(), f.options(false))
 		check.RestartedAt("c-1", time.Now())
 		f.pass(time.Second)
 		lost := &corev1.ContainerStateTerminated{ContainerID: "web", ExitCode: 255, StartedAt: ago(time.Hour), FinishedAt: ago(0)}
@@ -724,7 +726,7 @@ func TestOtherCommands(t *testing.T) {
 	clustertest.InBubble(t, "a timeout of the command gives the last look", func(t *testing.T) {
 		t.Helper()
 		f := newFixture(t)
-		check := Begin(t.Context(), f.Env, f.options(false))
+		check := Begin(t.Context(), f.open(), f.options(false))
 		f.setPod("web", corev1.ContainerStatus{})
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, &steps.TimeoutError{})
 		defer cancel()
@@ -794,7 +796,7 @@ func TestStart(t *testing.T) {
 			if tt.found != nil {
 				tt.found(f)
 			}
-			check := BeginAfter(t.Context(), f.Env, f.options(false), map[string]time.Time{"c-1": booted})
+			check := BeginAfter(t.Context(), f.open(), f.options(false), map[string]time.Time{"c-1": booted})
 			check.RestartedAt("c-1", booted)
 			tt.then(f)
 
@@ -838,7 +840,7 @@ func TestRestore(t *testing.T) {
 			defer cancel()
 			printed := newNotes()
 
-			err := AwaitRestored(ctx, f.Env, f.options(false), saved, printed)
+			err := AwaitRestored(ctx, f.open(), saved, printed)
 
 			if (err != nil) != (tt.wantErr != "") || err != nil && !strings.Contains(err.Error(), tt.wantErr) {
 				t.Errorf("got the error %v, want %q", err, tt.wantErr)
@@ -892,7 +894,7 @@ func TestUnreadableWorkloads(t *testing.T) {
 		})
 		began := time.Now()
 
-		got, _ := f.end(Begin(t.Context(), f.Env, f.options(false)))
+		got, _ := f.end(Begin(t.Context(), f.open(), f.options(false)))
 
 		if !got.Fails() || !strings.Contains(got.Error, "listing workloads") || time.Since(began) > baselineTimeout {
 			t.Errorf("got %+v after %s, want the API's error within %s", got, time.Since(began), baselineTimeout)
@@ -901,9 +903,11 @@ func TestUnreadableWorkloads(t *testing.T) {
 	clustertest.InBubble(t, "there is no client", func(t *testing.T) {
 		t.Helper()
 		f := newFixture(t)
-		opt := Options{Cluster: "c", ClientErr: errors.New("no kubeconfig")}
+		f.Env.Clients = func([]byte) (kubernetes.Interface, dynamic.Interface, error) {
+			return nil, nil, errors.New("no kubeconfig")
+		}
 
-		got, _ := f.end(BeginAfter(t.Context(), f.Env, opt, nil))
+		got, _ := f.end(BeginAfter(t.Context(), f.open(), Options{}, nil))
 
 		if !got.Fails() || got.Error != "no kubeconfig" {
 			t.Errorf("got %+v, want the client's error", got)

@@ -21,10 +21,10 @@ func (c *Check) explain(ctx context.Context, v *Verdict, l look) {
 	if len(v.Broken)+len(v.Warnings) == 0 {
 		return
 	}
-	secrets := logs.Secrets(ctx, c.env, c.opt.Cluster)
+	secrets := logs.Secrets(ctx, c.cluster.Env, c.cluster.Name)
 	redactor, err := secrets.Redactor(), secrets.Err()
 	if err != nil {
-		c.env.Reporter.Note("container logs are left out: %v", err)
+		c.cluster.Reporter.Note("container logs are left out: %v", err)
 	}
 	hideLine := func(line string) string {
 		if err != nil {
@@ -36,7 +36,7 @@ func (c *Check) explain(ctx context.Context, v *Verdict, l look) {
 	if len(v.Broken) > 0 {
 		bounded, cancel := context.WithTimeout(ctx, baselineTimeout)
 		defer cancel()
-		_ = l.readEvents(bounded, c.opt.Client) // the pods' statuses explain most
+		_ = l.readEvents(bounded, c.cluster.Client) // the pods' statuses explain most
 	}
 	for i, b := range xslices.ParallelMap(v.Broken, func(b Broken) Broken { return c.withCause(ctx, b, l.State) }) {
 		b.Cause, b.Line = redactor.Hide(b.Cause), hideLine(b.Line)

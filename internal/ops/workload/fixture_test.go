@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -347,8 +348,10 @@ func (f *fixture) warn(pod, reason string) {
 	f.after(15*time.Second, func() { f.addEvent(kindPod, pod, corev1.EventTypeWarning, reason) })
 }
 
+func (f *fixture) open() *cluster.Cluster { return clustertest.Open(f.t, f.Env) }
+
 func (f *fixture) options(isTrial bool) Options {
-	opt := Options{Cluster: "c", Client: f.Client, Trial: isTrial, Watch: f.watch}
+	opt := Options{Trial: isTrial, Watch: f.watch}
 	if f.left != nil {
 		f.must(json.Unmarshal(f.left, &opt.Inherited))
 	}
@@ -358,7 +361,7 @@ func (f *fixture) options(isTrial bool) Options {
 // swap swaps c-1 while happen runs. It returns the verdict, and the whole seconds of its wait.
 func (f *fixture) swap(happen func()) (*Verdict, time.Duration) {
 	f.t.Helper()
-	check := Begin(f.t.Context(), f.Env, f.options(true))
+	check := Begin(f.t.Context(), f.open(), f.options(true))
 	check.RestartedAt("c-1", time.Now())
 	check.Changed("c-1")
 	happen()

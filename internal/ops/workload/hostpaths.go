@@ -8,7 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
@@ -36,7 +36,7 @@ func HostPaths(pod *corev1.Pod) []string {
 // Resolved follows the symlink from /var/run to /run.
 func Resolved(hostPath string) string {
 	hostPath = path.Clean(hostPath)
-	if innode.Within(hostPath, "/var/run") {
+	if cluster.Within(hostPath, "/var/run") {
 		return strings.TrimPrefix(hostPath, "/var")
 	}
 	return hostPath
@@ -44,7 +44,7 @@ func Resolved(hostPath string) string {
 
 // Reaches reports whether a hostPath is a socket, or any directory above it.
 func Reaches(hostPath, socket string) bool {
-	return innode.Within(socket, strings.TrimSuffix(Resolved(hostPath), "/"))
+	return cluster.Within(socket, strings.TrimSuffix(Resolved(hostPath), "/"))
 }
 
 func runtimeSockets() []string {

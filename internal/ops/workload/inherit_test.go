@@ -14,7 +14,7 @@ import (
 // repeat repeats a swap of c-1, which changes nothing.
 func (f *fixture) repeat() (*Verdict, time.Duration) {
 	f.t.Helper()
-	check := Begin(f.t.Context(), f.Env, f.options(true))
+	check := Begin(f.t.Context(), f.open(), f.options(true))
 	check.Changed("c-1")
 	return f.end(check)
 }
@@ -114,7 +114,7 @@ func TestStoredExpectations(t *testing.T) {
 		t.Helper()
 		f := newFixture(t)
 		f.finishRun(0)
-		check := Begin(t.Context(), f.Env, f.options(true))
+		check := Begin(t.Context(), f.open(), f.options(true))
 		f.pass(time.Second)
 		f.finishRun(0)
 		f.pass(time.Minute)
@@ -131,7 +131,7 @@ func TestStoredExpectations(t *testing.T) {
 	clustertest.InBubble(t, "a swap that ends without a verdict", func(t *testing.T) {
 		t.Helper()
 		f := newFixture(t)
-		check := Begin(t.Context(), f.Env, f.options(true))
+		check := Begin(t.Context(), f.open(), f.options(true))
 		check.Changed("c-1")
 		f.crashLoop()
 		f.left = encode.JSON(check.Baseline())
@@ -150,9 +150,9 @@ func TestTheBaselineOfAStop(t *testing.T) {
 		old := runningFor(time.Hour)
 		old.RestartCount = 2
 		f.setPod("web", old)
-		f.left = encode.JSON(Begin(t.Context(), f.Env, f.options(false)).Baseline())
+		f.left = encode.JSON(Begin(t.Context(), f.open(), f.options(false)).Baseline())
 
-		check := BeginAfter(t.Context(), f.Env, f.options(false), nil)
+		check := BeginAfter(t.Context(), f.open(), f.options(false), nil)
 		f.crashLoop()
 		f.startAfter(15*time.Second, "web")
 		got, _ := f.end(check)

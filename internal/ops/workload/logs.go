@@ -36,7 +36,7 @@ func (c *Check) readLog(ctx context.Context, pod *corev1.Pod, options corev1.Pod
 	ctx, cancel := context.WithTimeout(ctx, logTimeout)
 	defer cancel()
 	options.Timestamps = true
-	return c.opt.Client.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, &options).DoRaw(ctx)
+	return c.cluster.Client.CoreV1().Pods(pod.Namespace).GetLogs(pod.Name, &options).DoRaw(ctx)
 }
 
 func tailOf(container string) corev1.PodLogOptions {

@@ -15,7 +15,6 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // measurement is the behavior of one pod, or why it is unknown.
@@ -32,7 +31,7 @@ func (c *Check) measureBaseline(ctx context.Context) {
 	}
 	measured := c.measure(ctx, xslices.FlatMap(users, func(e *expectation) []*corev1.Pod { return e.pods }))
 
-	services, err := c.opt.Client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
+	services, err := c.cluster.Client.CoreV1().Services(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})
 	for _, e := range users {
 		if err != nil {
 			e.unmeasured = fmt.Errorf("listing Services: %w", err)
@@ -75,17 +74,9 @@ func (c *Check) measure(ctx context.Context, pods []*corev1.Pod) map[types.UID]m
 	defer cancel()
 
 	all := map[types.UID]measurement{}
-	machines, err := cluster.Machines(ctx, c.env.Provider, c.opt.Cluster)
-	if err != nil {
-		for _, pod := range pods {
-			all[pod.UID] = measurement{err: err}
-		}
-		return all
-	}
-
 	var mu sync.Mutex
 	var calls sync.WaitGroup
-	for _, n := range xslices.Filter(machines, cluster.RunsContainers) {
+	for _, n := range c.cluster.RunningNodes() {
 		local := xslices.Filter(pods, func(pod *corev1.Pod) bool { return pod.Spec.NodeName == n.Name })
 		if len(local) == 0 {
 			continue
@@ -103,7 +94,7 @@ func (c *Check) measure(ctx context.Context, pods []*corev1.Pod) map[types.UID]m
 	return all
 }
 
-func (c *Check) ask(ctx context.Context, n provider.Node, pods []*corev1.Pod) (agentapi.Measured, error) {
+func (c *Check) ask(ctx context.Context, n cluster.Node, pods []*corev1.Pod) (agentapi.Measured, error) {
 	request := agentapi.Measure{Probes: map[string]agentapi.Probe{}, Sockets: runtimeSockets()}
 	for _, pod := range pods {
 		request.Pods = append(request.Pods, pod.UID)
@@ -118,7 +109,7 @@ func (c *Check) ask(ctx context.Context, n provider.Node, pods []*corev1.Pod) (a
 	if c.opt.Trial {
 		call = agentclient.Call
 	}
-	reply, err := call(ctx, c.env, n, agentapi.StepMeasure.With(request))
+	reply, err := call(ctx, n, agentapi.StepMeasure.With(request))
 	return reply.Measured, err
 }
 

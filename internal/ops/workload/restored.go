@@ -28,8 +28,8 @@ type Saved struct {
 // AwaitRestored waits until the workloads of a snapshot work in the cluster that was created from it. An
 // error fails the command, so a pod that can run has time until ctx ends. Pods that cannot be
 // scheduled, have failed for good or are missing only cause a warning.
-func AwaitRestored(ctx context.Context, env *cluster.Env, opt Options, saved Saved, step status.Step) error {
-	c := newCheck(ctx, env, opt, apiTimeout)
+func AwaitRestored(ctx context.Context, opened *cluster.Cluster, saved Saved, step status.Step) error {
+	c := newCheck(ctx, opened, Options{}, apiTimeout)
 	before := c.Before()
 	before.setPods(saved.Pods)
 	before.at = saved.At.Add(c.clockAhead)

@@ -211,7 +211,7 @@ func (c *Check) moveCommands(ctx context.Context, users []Result, now *State) []
 		return nil
 	}
 
-	kubectl := "kluster kubectl --cluster " + c.opt.Cluster + " -- "
+	kubectl := "kluster kubectl --cluster " + c.cluster.Name + " -- "
 	commands := []string{kubectl + "cordon " + others}
 	for _, namespace := range slices.Sorted(maps.Keys(pods)) {
 		commands = append(commands, kubectl+"delete pod --namespace "+namespace+" "+strings.Join(pods[namespace], " "))
@@ -228,7 +228,7 @@ func canMove(pod *corev1.Pod) bool {
 func (c *Check) otherOpenNodes(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, baselineTimeout)
 	defer cancel()
-	nodes, err := c.opt.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	nodes, err := c.cluster.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return "" // it is only advice
 	}

@@ -23,7 +23,7 @@ func (c *Check) read(ctx context.Context) (now *State, err error) {
 	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
 	if time.Since(c.fullRead) < slowInterval {
-		now, err = c.latest.withCurrentPods(ctx, c.opt.Client)
+		now, err = c.latest.withCurrentPods(ctx, c.cluster.Client)
 	} else {
 		now, err = c.readAll(ctx)
 	}
@@ -35,7 +35,7 @@ func (c *Check) read(ctx context.Context) (now *State, err error) {
 }
 
 func (c *Check) readAll(ctx context.Context) (*State, error) {
-	now, err := Read(ctx, c.opt.Client)
+	now, err := Read(ctx, c.cluster.Client)
 	if err != nil {
 		return nil, err
 	}
@@ -43,10 +43,10 @@ func (c *Check) readAll(ctx context.Context) (*State, error) {
 	if c.now().Sub(c.judge.progress) <= errorPatience/2 { // no rule needs events yet
 		return now, nil
 	}
-	if err := now.readSilentNodes(ctx, c.opt.Client); err != nil {
+	if err := now.readSilentNodes(ctx, c.cluster.Client); err != nil {
 		return nil, err
 	}
-	return now, now.readEvents(ctx, c.opt.Client)
+	return now, now.readEvents(ctx, c.cluster.Client)
 }
 
 // look reads, measures and judges the workloads.
@@ -125,7 +125,7 @@ func (w *waiter) wait(ctx context.Context, timeout time.Duration) error {
 // awaitTraffic waits until requests reach the Ready pods. It does not try again after a failure.
 func (w *waiter) awaitTraffic(ctx context.Context) {
 	if w.trafficErr == nil {
-		w.trafficErr = traffic.Await(ctx, w.env, w.opt.Cluster, w.step)
+		w.trafficErr = traffic.Await(ctx, w.cluster, w.step)
 	}
 	w.routed = w.now()
 }

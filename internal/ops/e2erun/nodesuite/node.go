@@ -17,7 +17,7 @@ import (
 
 	"al.essio.dev/pkg/shellescape"
 
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -38,7 +38,7 @@ type Node struct {
 func (n *Node) script(ctx context.Context, doing, script string, stdin io.Reader) ([]byte, error) {
 	var stdout, stderr bytes.Buffer
 	_, isFile := stdin.(*os.File)
-	cmd := provider.Command{Args: []string{"sh", "-ec", innode.SetUmask + script}, Stdin: stdin, Bulk: isFile, Stdout: &stdout, Stderr: &stderr}
+	cmd := provider.Command{Args: []string{"sh", "-ec", cluster.SetUmask + script}, Stdin: stdin, Bulk: isFile, Stdout: &stdout, Stderr: &stderr}
 	if err := n.Exec(ctx, cmd); err != nil {
 		return nil, fmt.Errorf("%s in node %s: %w (%s)", doing, n.Name, err, strings.TrimSpace(stderr.String()))
 	}
@@ -98,7 +98,7 @@ func (n *Node) Run(ctx context.Context, args []string, output io.Writer) error {
 			return err
 		}
 	}
-	oneStream := []string{"sh", "-c", innode.SetUmask + `exec "$@" 2>&1`, "sh"} // two would mix up the order of the lines
+	oneStream := []string{"sh", "-c", cluster.SetUmask + `exec "$@" 2>&1`, "sh"} // two would mix up the order of the lines
 	return n.Exec(ctx, provider.Command{Args: append(oneStream, args...), Dir: Dir, Stdout: output})
 }
 

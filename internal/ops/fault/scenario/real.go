@@ -21,7 +21,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/collect"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/fault"
 	"github.com/kluster-project/kluster/internal/spec/faultspec"
@@ -42,7 +41,7 @@ var _ Cluster = (*Real)(nil)
 // Open connects to a cluster. Call it before injecting faults, which can make the kubeconfig
 // unreadable. A copy of the kubeconfig is written to dir for the scenario's commands.
 func Open(ctx context.Context, env *cluster.Env, name, dir string) (*Real, error) {
-	conf, err := apiaccess.Kubeconfig(ctx, env, name, false)
+	conf, err := cluster.Kubeconfig(ctx, env, name, false)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +62,7 @@ func (r *Real) Name() string { return r.name }
 
 // Machines implements Cluster.
 func (r *Real) Machines(ctx context.Context) ([]Machine, error) {
-	nodes, err := cluster.Nodes(ctx, r.env.Provider, r.name)
+	nodes, err := cluster.Nodes(ctx, r.env, r.name)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +101,7 @@ func (r *Real) Leader(ctx context.Context) (string, error) {
 
 func (r *Real) inNode(ctx context.Context, node string, args []string) (string, error) {
 	var out bytes.Buffer
-	err := cluster.Exec(ctx, r.env.Provider, r.name, node, provider.Command{Args: args, Stdout: &out})
+	err := cluster.Exec(ctx, r.env, r.name, node, provider.Command{Args: args, Stdout: &out})
 	return out.String(), err
 }
 

@@ -13,10 +13,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/certexpiry"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
@@ -48,7 +46,7 @@ type Renewed struct {
 }
 
 type renewal struct {
-	*change.Cluster
+	*change.Change
 	opt           Options
 	nodes         []apiservers.Member
 	controlPlanes []apiservers.Member
@@ -75,37 +73,37 @@ var plan = []steps.Step[*renewal]{
 func Renew(ctx context.Context, env *cluster.Env, opt Options) (*Renewed, error) {
 	r := &renewal{opt: opt, result: Renewed{Cluster: opt.Cluster, Kubeconfigs: []string{}}}
 	how := change.Options{Kind: changespec.Certs, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout}
-	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Cluster) error {
+	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) error {
 		ctx, cancel := c.Limit(ctx)
 		defer cancel()
-		r.Cluster = c
+		r.Change = c
 		return steps.Run(ctx, r, env.Reporter, steps.Back{}, plan)
 	})
 	if err != nil {
 		return nil, err
 	}
-	r.result.Expires = certexpiry.First(ctx, env.Provider, apiservers.MachinesIn(r.nodes)).At
+	r.result.Expires = certexpiry.First(ctx, apiservers.MachinesIn(r.nodes)).At
 	return &r.result, nil
 }
 
-var rewritten = regexp.MustCompile(`^(` + innode.KubeadmCerts + `|/var/lib/kubelet/pki/kubelet.*)$`)
+var rewritten = regexp.MustCompile(`^(` + cluster.KubeadmCerts + `|/var/lib/kubelet/pki/kubelet.*)$`)
 
 func (r *renewal) check(ctx context.Context) (err error) {
-	if r.nodes, err = apiservers.Members(ctx, r.Provider, r.Machines); err != nil {
+	if r.nodes, err = apiservers.Members(ctx, r.Machines); err != nil {
 		return err
 	}
 	for _, n := range r.nodes {
 		if err := cluster.RequireRunning(n.Node); err != nil {
 			return err
 		}
-		switch at, err := innode.MountedAt(ctx, r.Provider, n.Node, rewritten); {
+		switch at, err := n.MountedAt(ctx, rewritten); {
 		case err != nil:
 			return err
 		case at != "":
 			return cluster.PreconditionError(fmt.Errorf("renewing certificates would overwrite the file mounted at %s on node %s", at, n.Name),
 				"renew the other certificates individually; see: kluster exec %s -- kubeadm certs renew --help", n.Name)
 		}
-		if cluster.IsControlPlane(n.Node) {
+		if n.IsControlPlane() {
 			r.controlPlanes = append(r.controlPlanes, n)
 		}
 	}
@@ -116,14 +114,14 @@ func (r *renewal) check(ctx context.Context) (err error) {
 		return err
 	}
 	controlPlanes := apiservers.MachinesIn(r.controlPlanes)
-	if certexpiry.First(ctx, r.Provider, controlPlanes).Fatal() {
+	if certexpiry.First(ctx, controlPlanes).Fatal() {
 		return r.Begin(ctx) // a member with expired certificates comes back only through the renewal
 	}
 	return r.Begin(ctx, cluster.NodeNames(controlPlanes)...)
 }
 
 func (r *renewal) readCA(ctx context.Context) error {
-	keys, err := provision.ReadKeys(ctx, r.Provider, r.controlPlanes[0].Node)
+	keys, err := provision.ReadKeys(ctx, r.controlPlanes[0].Node)
 	if err != nil {
 		return err
 	}
@@ -138,7 +136,7 @@ func (r *renewal) readCA(ctx context.Context) error {
 
 func (r *renewal) renewControlPlanes(ctx context.Context) error {
 	for _, n := range r.controlPlanes {
-		if err := innode.Run(ctx, r.Provider, n.Node, "kubeadm", "certs", "renew", "all"); err != nil {
+		if err := n.Run(ctx, "kubeadm", "certs", "renew", "all"); err != nil {
 			return err
 		}
 	}
@@ -148,7 +146,7 @@ func (r *renewal) renewControlPlanes(ctx context.Context) error {
 // updateKubeconfigs puts the new admin certificate into the kubeconfig entries that "kluster
 // create" wrote.
 func (r *renewal) updateKubeconfigs(ctx context.Context) error {
-	conf, err := apiaccess.Kubeconfig(ctx, r.Env, r.opt.Cluster, false)
+	conf, err := r.Kubeconfig(ctx)
 	if err != nil {
 		return err
 	}
@@ -156,7 +154,7 @@ func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, path := range apiaccess.WithRecordedKubeconfig(cluster.CandidateKubeconfigs(r.opt.Kubeconfig), r.Machines) {
+	for _, path := range cluster.WithRecordedKubeconfig(cluster.CandidateKubeconfigs(r.opt.Kubeconfig), r.Machines) {
 		if old, _ := input.Kubeconfig.ReadFile(path); !kubeconfig.HasAdminOf(old, entry) { // a missing file has no entry
 			continue
 		}
@@ -169,7 +167,7 @@ func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 		}
 		r.result.Kubeconfigs = append(r.result.Kubeconfigs, path)
 	}
-	return apiaccess.ShareKubeconfig(ctx, r.Env, r.opt.Cluster, r.Machines)
+	return r.ShareKubeconfig(ctx)
 }
 
 // renewKubelets issues new kubelet certificates. Rotation is not enough: a kubelet cannot rotate an
@@ -183,12 +181,12 @@ func (r *renewal) renewKubelets(ctx context.Context) error {
 		}
 		var serving []nodespec.File
 		if n.NodeConf.SelfSignedKubelet {
-			err = innode.Run(ctx, r.Provider, n.Node, "rm", "-f", pki.KubeletServingCert, pki.KubeletServingKey)
+			err = n.Run(ctx, "rm", "-f", pki.KubeletServingCert, pki.KubeletServingKey)
 		} else {
 			serving, err = r.ca.KubeletServingFiles(n.Name, n.Addrs)
 		}
 		if err == nil {
-			err = innode.PutFiles(ctx, r.Provider, n.Node, slices.Concat(files, serving)...)
+			err = n.PutFiles(ctx, slices.Concat(files, serving)...)
 		}
 		if err != nil {
 			return err
@@ -210,10 +208,10 @@ func (r *renewal) restartControlPlanes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := innode.Script(ctx, r.Provider, n.ID, stopStaticPods, provider.Command{Args: runtime.CrictlCommand}); err != nil {
+		if err := n.Script(ctx, stopStaticPods, provider.Command{Args: runtime.CrictlCommand}); err != nil {
 			return fmt.Errorf("restarting the control plane of %s: %w", n.Name, err)
 		}
-		if err := apiservers.WaitOwnAPI(ctx, r.Provider, n.Node, nil); err != nil {
+		if err := apiservers.WaitOwnAPI(ctx, n.Node, nil); err != nil {
 			return err
 		}
 	}
@@ -222,12 +220,12 @@ func (r *renewal) restartControlPlanes(ctx context.Context) error {
 
 func (r *renewal) restartKubelets(ctx context.Context) error {
 	return xslices.Parallel(ctx, r.nodes, func(ctx context.Context, n apiservers.Member) error {
-		return innode.Run(ctx, r.Provider, n.Node, "systemctl", "try-restart", "kubelet", "kluster-network")
+		return n.Run(ctx, "systemctl", "try-restart", "kubelet", "kluster-network")
 	})
 }
 
 func (r *renewal) awaitRecovery(ctx context.Context, step status.Step) error {
-	if lb, found := xslices.Find(r.Machines, cluster.IsLoadBalancer); found && !cluster.IsRunning(lb) {
+	if lb, found := xslices.Find(r.Machines, cluster.Node.IsLoadBalancer); found && !lb.IsRunning() {
 		step.Note("warning: cannot wait for nodes without the load balancer; start it: kluster node start %s", lb.Name)
 		r.Workloads = nil
 		return status.Skip("the load balancer is not running")
@@ -237,5 +235,5 @@ func (r *renewal) awaitRecovery(ctx context.Context, step status.Step) error {
 		since[n.Name] = r.restarted
 	}
 	r.BeginAfter(ctx, since)
-	return lifecycle.AwaitKubelets(ctx, r.Cluster, step)
+	return lifecycle.AwaitKubelets(ctx, r.Change, step)
 }

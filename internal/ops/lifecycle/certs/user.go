@@ -17,7 +17,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiaccess"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/pki"
 )
@@ -74,7 +73,11 @@ func UserKubeconfig(ctx context.Context, env *cluster.Env, opt UserOptions) ([]b
 	if err := opt.check(); err != nil {
 		return nil, err
 	}
-	admin, err := apiaccess.Kubeconfig(ctx, env, opt.Cluster, false)
+	c, err := cluster.Open(ctx, env, opt.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	admin, err := c.Kubeconfig(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -95,11 +98,7 @@ func UserKubeconfig(ctx context.Context, env *cluster.Env, opt UserOptions) ([]b
 		return nil, err
 	}
 	if opt.Internal {
-		nodes, err := cluster.Machines(ctx, env.Provider, opt.Cluster)
-		if err != nil {
-			return nil, err
-		}
-		if entry.Server, err = cluster.InternalServer(nodes); err != nil {
+		if entry.Server, err = cluster.InternalServer(c.Machines); err != nil {
 			return nil, err
 		}
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -53,7 +52,7 @@ ln -sfn "$store" "$link"
 // some. The images keep their IDs, and take almost no space.
 func (s Store) ShareStock(ctx context.Context, with cri.Runtime, catalog *nodeimage.Catalog) error {
 	link := nodeimage.StoreFolder(with.Name)
-	if innode.Run(ctx, s.Provider, s.Node, "test", "-d", link) == nil {
+	if s.Node.Run(ctx, "test", "-d", link) == nil {
 		return nil
 	}
 
@@ -73,7 +72,7 @@ func (s Store) ShareStock(ctx context.Context, with cri.Runtime, catalog *nodeim
 	}
 	args := append([]string{store, link}, with.Store.AdoptCommand...)
 	cmd := provider.Command{Args: args, Stdin: bytes.NewReader(encode.JSON(request))}
-	return innode.Script(ctx, s.Provider, s.Node.ID, adoptScript, cmd)
+	return s.Node.Script(ctx, adoptScript, cmd)
 }
 
 func (s Store) openAll(ctx context.Context, images []imagestream.Listed) ([]AdoptedImage, error) {

@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/tarstream"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
 	"github.com/kluster-project/kluster/provider"
@@ -30,7 +29,7 @@ type Layer struct {
 func (l Layer) Pack(ctx context.Context, w io.Writer) error {
 	archive := func(w io.Writer) error {
 		cmd := provider.Command{Args: []string{l.dir}, Stdout: w}
-		return innode.Script(ctx, l.store.Provider, l.store.Node.ID, localvolume.TarCommand+` -C "$1" .`, cmd)
+		return l.store.Node.Script(ctx, localvolume.TarCommand+` -C "$1" .`, cmd)
 	}
 	return snapshotfmt.Pipe(archive, func(r io.Reader) error { return toLayer(w, r) })
 }

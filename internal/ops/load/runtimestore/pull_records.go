@@ -12,7 +12,6 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -42,7 +41,7 @@ func (s Store) PullRecords(ctx context.Context) ([]PullRecord, error) {
 	var out strings.Builder
 	const script = `shopt -s nullglob; for file in "$1"/sha256-*; do tr -d '\n' <"$file"; echo; done`
 	cmd := provider.Command{Args: []string{nodespec.PullRecordsDir}, Stdout: &out}
-	if err := innode.Script(ctx, s.Provider, s.Node.ID, script, cmd); err != nil {
+	if err := s.Node.Script(ctx, script, cmd); err != nil {
 		return nil, fmt.Errorf("reading the kubelet's pull records on %s: %w", s.Node.Name, err)
 	}
 
@@ -71,8 +70,8 @@ func (s Store) PutPullRecords(ctx context.Context, records map[string]PullRecord
 		name := fmt.Sprintf("sha256-%x", sha256.Sum256([]byte(record.ImageRef)))
 		files = append(files, nodespec.File{Path: path.Join(nodespec.PullRecordsDir, name), Mode: 0o600, Data: encode.JSON(record)})
 	}
-	if err := innode.PutFiles(ctx, s.Provider, s.Node, files...); err != nil {
+	if err := s.Node.PutFiles(ctx, files...); err != nil {
 		return err
 	}
-	return innode.Run(ctx, s.Provider, s.Node, "systemctl", "try-restart", "kubelet")
+	return s.Node.Run(ctx, "systemctl", "try-restart", "kubelet")
 }

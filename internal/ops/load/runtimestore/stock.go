@@ -10,7 +10,6 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -31,7 +30,7 @@ func (s Store) Stock(ctx context.Context) (Stock, error) {
 	if err != nil {
 		return Stock{}, err
 	}
-	installed, err := cluster.InstalledManifest(ctx, s.Provider, s.Node)
+	installed, err := s.Node.InstalledManifest(ctx)
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return Stock{}, err
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/opencontainers/go-digest"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 	"github.com/kluster-project/kluster/provider"
@@ -23,14 +23,13 @@ import (
 
 // Store is the image store of one container runtime in a running node.
 type Store struct {
-	Provider provider.Provider
-	Node     provider.Node
-	Runtime  cri.Runtime
+	Node    cluster.Node
+	Runtime cri.Runtime
 }
 
 // List returns the images and layers. The runtime must be running.
 func (s Store) List(ctx context.Context) (imagestream.Held, error) {
-	out, err := innode.Output(ctx, s.Provider, s.Node, s.Runtime.InventoryCommand...)
+	out, err := s.Node.Output(ctx, s.Runtime.InventoryCommand...)
 	if err != nil {
 		return imagestream.Held{}, fmt.Errorf("listing images on %s: %w", s.Node.Name, err)
 	}
@@ -45,7 +44,7 @@ func (s Store) List(ctx context.Context) (imagestream.Held, error) {
 func (s Store) read(ctx context.Context, script string, args ...string) (string, error) {
 	var out strings.Builder
 	cmd := provider.Command{Args: args, Stdout: &out}
-	err := innode.Script(ctx, s.Provider, s.Node.ID, s.Runtime.ReadScript()+script, cmd)
+	err := s.Node.Script(ctx, s.Runtime.ReadScript()+script, cmd)
 	return out.String(), err
 }
 

@@ -21,11 +21,10 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/ownership"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
-	"github.com/kluster-project/kluster/provider"
 )
 
 const measureTimeout = 30 * time.Second
@@ -39,8 +38,7 @@ var sysctlPaths = []string{
 
 // Meter measures containers on one node.
 type Meter struct {
-	Provider   provider.Provider
-	Node       provider.Node
+	Node       cluster.Node
 	Client     kubernetes.Interface
 	PauseImage string
 }
@@ -108,7 +106,7 @@ func (i inspection) declaredVolumes() sets.Set[string] {
 
 func (m Meter) inspect(ctx context.Context, containerID string) (inspected inspection, err error) {
 	_, id, _ := strings.Cut(containerID, "://")
-	out, err := innode.Output(ctx, m.Provider, m.Node, "crictl", "inspect", "--output", "json", id)
+	out, err := m.Node.Output(ctx, "crictl", "inspect", "--output", "json", id)
 	if err != nil {
 		return inspected, err
 	}
@@ -137,7 +135,7 @@ func (m Meter) measureRunning(ctx context.Context, containerID string, spec core
 	}
 
 	// grep always fails, because some sysctls are unreadable.
-	out, _ := innode.Output(ctx, m.Provider, m.Node, append(args, sysctlPaths...)...)
+	out, _ := m.Node.Output(ctx, append(args, sysctlPaths...)...)
 	return parse(out, spec.VolumeMounts)
 }
 

@@ -13,7 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/innode"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
@@ -167,7 +167,7 @@ func (s *Settings) addMount(line string, volumes []corev1.VolumeMount) {
 	}
 	for _, v := range volumes {
 		dir := path.Clean(v.MountPath)
-		if innode.Within(at, dir) || innode.Within("/var"+at, dir) { // /var/run is often a symlink
+		if cluster.Within(at, dir) || cluster.Within("/var"+at, dir) { // /var/run is often a symlink
 			return
 		}
 	}

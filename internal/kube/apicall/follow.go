@@ -1,4 +1,4 @@
-package provision
+package apicall
 
 import (
 	"context"
@@ -9,20 +9,24 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/kubernetes"
 
-	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/base/wait"
 )
 
 // FollowNodes calls done(nodes) whenever a Node changes. The map holds all Nodes, keyed by name.
 // FollowNodes stops when the callback returns true or a permanent error.
-func (b *API) FollowNodes(ctx context.Context, done func(map[string]*corev1.Node) (bool, error)) error {
-	return b.Poll(ctx, follow(b.Client.CoreV1().Nodes(), metav1.ListOptions{}, done))
+func FollowNodes(ctx context.Context, client kubernetes.Interface, done func(map[string]*corev1.Node) (bool, error)) error {
+	return wait.Poll(ctx, wait.EveryExpensive(PollEvery), follow(client.CoreV1().Nodes(), metav1.ListOptions{}, done))
 }
 
 // FollowPods is like FollowNodes, but watches the pods that the list options select. The map keys
 // are "namespace/name".
-func (b *API) FollowPods(ctx context.Context, namespace string, which metav1.ListOptions, done func(map[string]*corev1.Pod) (bool, error)) error {
-	return b.Poll(ctx, follow(b.Client.CoreV1().Pods(namespace), which, done))
+func FollowPods(
+	ctx context.Context, client kubernetes.Interface, namespace string, which metav1.ListOptions,
+	done func(map[string]*corev1.Pod) (bool, error),
+) error {
+	return wait.Poll(ctx, wait.EveryExpensive(PollEvery), follow(client.CoreV1().Pods(namespace), which, done))
 }
 
 type objectList interface {
@@ -49,7 +53,7 @@ func follow[O metav1.Object, L objectList](api watchable[L], which metav1.ListOp
 			return false, err
 		}
 		if ok, err := done(all); ok || err != nil {
-			return ok, apicall.Permanent(err)
+			return ok, Permanent(err)
 		}
 		since := which
 		since.ResourceVersion = list.GetResourceVersion()
@@ -61,7 +65,7 @@ func follow[O metav1.Object, L objectList](api watchable[L], which metav1.ListOp
 		defer context.AfterFunc(ctx, w.Stop)()
 		for all.apply(<-w.ResultChan()) {
 			if ok, err := done(all); ok || err != nil {
-				return ok, apicall.Permanent(err)
+				return ok, Permanent(err)
 			}
 		}
 		return false, nil

@@ -1,5 +1,4 @@
-// Package innode runs commands in a cluster's machines, and reads and writes their files.
-package innode
+package cluster
 
 import (
 	"cmp"
@@ -17,21 +16,26 @@ import (
 // engine's containerd, which is 0 if Docker 29 starts it, as in Docker-in-Docker.
 const SetUmask = "umask 022; "
 
+// Exec runs a command in a machine, with the command's streams and environment.
+func (n Node) Exec(ctx context.Context, cmd provider.Command) error {
+	return n.Env.Provider.Exec(ctx, n.ID, cmd)
+}
+
 // Run runs a command in a machine.
-func Run(ctx context.Context, p provider.Provider, n provider.Node, args ...string) error {
-	return p.Exec(ctx, n.ID, provider.Command{Args: args})
+func (n Node) Run(ctx context.Context, args ...string) error {
+	return n.Exec(ctx, provider.Command{Args: args})
 }
 
 // Output runs a command in a machine and returns its stdout, even if the command fails.
-func Output(ctx context.Context, p provider.Provider, n provider.Node, args ...string) (string, error) {
+func (n Node) Output(ctx context.Context, args ...string) (string, error) {
 	var out strings.Builder
-	err := p.Exec(ctx, n.ID, provider.Command{Args: args, Stdout: &out})
+	err := n.Exec(ctx, provider.Command{Args: args, Stdout: &out})
 	return out.String(), err
 }
 
 // Environment returns the variables with which commands run in a machine.
-func Environment(ctx context.Context, p provider.Provider, n provider.Node) (map[string]string, error) {
-	out, err := Output(ctx, p, n, "env", "--null")
+func (n Node) Environment(ctx context.Context) (map[string]string, error) {
+	out, err := n.Output(ctx, "env", "--null")
 	if err != nil {
 		return nil, err
 	}
@@ -47,9 +51,9 @@ func Environment(ctx context.Context, p provider.Provider, n provider.Node) (map
 
 // Script runs a bash script in a machine, with cmd.Args as its arguments. If the script fails,
 // the error contains the script's output but not the script itself.
-func Script(ctx context.Context, p provider.Provider, id, script string, cmd provider.Command) error {
+func (n Node) Script(ctx context.Context, script string, cmd provider.Command) error {
 	cmd.Args, cmd.Env = append([]string{"bash", "-c", SetUmask + `eval "$SCRIPT"`, "kluster"}, cmd.Args...), append(cmd.Env, "SCRIPT="+script)
-	err := p.Exec(ctx, id, cmd)
+	err := n.Exec(ctx, cmd)
 	failed, ok := errors.AsType[*provider.ExecError](err)
 	if !ok {
 		return err

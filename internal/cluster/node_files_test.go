@@ -1,4 +1,4 @@
-package innode
+package cluster
 
 import (
 	"archive/tar"
@@ -31,14 +31,14 @@ func (p oneFile) CopyFrom(context.Context, string, string) (io.ReadCloser, error
 }
 
 func TestReadFileOfTheLargestSize(t *testing.T) {
-	data, err := ReadFile(t.Context(), oneFile{size: maxFileSize}, "node", "/etc/file")
+	data, err := oneFile{size: maxFileSize}.node().ReadFile(t.Context(), "/etc/file")
 	if err != nil || len(data) != maxFileSize {
 		t.Errorf("got %d bytes, %v, want %d bytes", len(data), err, maxFileSize)
 	}
 }
 
 func TestReadFileOverTheLimit(t *testing.T) {
-	data, err := ReadFile(t.Context(), oneFile{size: maxFileSize + 1}, "node", "/etc/file")
+	data, err := oneFile{size: maxFileSize + 1}.node().ReadFile(t.Context(), "/etc/file")
 	const want = "/etc/file is larger than 8 MiB"
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %d bytes, %v, want the error %q", len(data), err, want)
@@ -51,8 +51,10 @@ func TestWalkHasNoLimit(t *testing.T) {
 		got, err = io.Copy(io.Discard, content)
 		return err
 	}
-	err := Walk(t.Context(), oneFile{size: maxFileSize + 1}, "node", "/etc/file", count)
+	err := oneFile{size: maxFileSize + 1}.node().Walk(t.Context(), "/etc/file", count)
 	if err != nil || got != maxFileSize+1 {
 		t.Errorf("got %d bytes, %v, want %d bytes", got, err, maxFileSize+1)
 	}
 }
+
+func (p oneFile) node() Node { return Node{Env: &Env{Provider: p}} }

@@ -1,4 +1,4 @@
-package apiaccess
+package cluster
 
 import (
 	"context"
@@ -11,8 +11,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/relay"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/hostcheck"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -23,60 +21,60 @@ const ForwardVerb = "forward"
 
 // Forward runs a port forward to the API server of a cluster whose nodes are pods, or on an SSH host. It
 // listens on the local port named in the cluster's kubeconfig, until the cluster is deleted or ctx is done.
-func Forward(ctx context.Context, env *cluster.Env, name string) error {
+func Forward(ctx context.Context, env *Env, name string) error {
 	tunnel := env.Provider.Abilities().Tunnel
 	if env.HostCluster() == nil && tunnel == nil {
-		return &cluster.InputError{Err: errors.New(
+		return &InputError{Err: errors.New(
 			"forward requires --provider kubernetes or an ssh:// Docker host; the container engine already publishes the API server port")}
 	}
-	machines, err := cluster.Existing(ctx, env.Provider, name)
+	c, err := Open(ctx, env, name)
 	if err != nil {
 		return err
 	}
-	balancer, port, err := cluster.APIPort(machines)
+	balancer, port, err := APIPort(c.Machines)
 	if err != nil {
 		return err
 	}
-	at := netip.AddrPortFrom(cluster.Reachable(port.HostAddr), uint16(port.HostPort))
+	at := netip.AddrPortFrom(Reachable(port.HostAddr), uint16(port.HostPort))
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", at.String())
 	if err != nil {
-		if explained := hostcheck.PortError("API server address "+at.String(), err); explained != nil {
+		if explained := PortError("API server address "+at.String(), err); explained != nil {
 			return explained
 		}
 		return err
 	}
 	env.Reporter.Note("forwarding %s to the API server of cluster %q", at, name)
 	if tunnel != nil {
-		return relay.Serve(ctx, listener, tunneledAPI{engine: env.Provider, cluster: name, at: at})
+		return relay.Serve(ctx, listener, tunneledAPI{env: env, cluster: name, at: at})
 	}
 	return env.HostCluster().Forward(ctx, balancer.ID, listener)
 }
 
 // tunneledAPI is a cluster's API on the loopback address of an SSH host.
 type tunneledAPI struct {
-	engine  provider.Provider
+	env     *Env
 	cluster string
 	at      netip.AddrPort
 }
 
 func (t tunneledAPI) Dial(ctx context.Context) (io.ReadWriter, error) {
-	return t.engine.Abilities().Tunnel.Dial(ctx, t.at)
+	return t.env.Provider.Abilities().Tunnel.Dial(ctx, t.at)
 }
 
 // Exists asks for the port, not for a machine, because "kluster port add" replaces the load balancer.
 func (t tunneledAPI) Exists(ctx context.Context) (bool, error) {
-	machines, err := t.engine.Nodes(ctx, provider.Selector{nodespec.LabelCluster: t.cluster})
+	machines, err := t.env.Select(ctx, provider.Selector{nodespec.LabelCluster: t.cluster})
 	if err != nil {
 		return false, err
 	}
-	_, port, err := cluster.APIPort(machines)
+	_, port, err := APIPort(machines)
 	isBeingReplaced := err != nil && len(machines) > 0
 	return isBeingReplaced || port.HostPort == int(t.at.Port()), nil
 }
 
 // needsForward is false for a stopped machine on an SSH host. If that host is this one, the forward would
 // take the machine's port.
-func needsForward(balancer provider.Node, port provider.Port, from provider.Access) bool {
+func needsForward(balancer Node, port provider.Port, from provider.Access) bool {
 	if balancer.Service != "" {
 		return !from.Inside
 	}
@@ -85,8 +83,8 @@ func needsForward(balancer provider.Node, port provider.Port, from provider.Acce
 
 // KeepForward starts the API server port forward for a cluster that needs one, unless it is
 // already running. It may be missing after a reboot, or if the cluster was created on another host.
-func KeepForward(ctx context.Context, env *cluster.Env, machines []provider.Node, from provider.Access) error {
-	balancer, port, err := cluster.APIPort(machines)
+func KeepForward(ctx context.Context, env *Env, machines []Node, from provider.Access) error {
+	balancer, port, err := APIPort(machines)
 	if err != nil {
 		return err
 	}
@@ -94,7 +92,7 @@ func KeepForward(ctx context.Context, env *cluster.Env, machines []provider.Node
 		return nil
 	}
 
-	at := netip.AddrPortFrom(cluster.Reachable(port.HostAddr), uint16(port.HostPort))
+	at := netip.AddrPortFrom(Reachable(port.HostAddr), uint16(port.HostPort))
 	if listens(ctx, at) {
 		return nil
 	}
@@ -116,7 +114,7 @@ func KeepForward(ctx context.Context, env *cluster.Env, machines []provider.Node
 	})
 }
 
-func forwardCommand(env *cluster.Env, name string) string {
+func forwardCommand(env *Env, name string) string {
 	command := "kluster " + ForwardVerb + " " + name
 	if env.HostCluster() != nil {
 		command += " --provider kubernetes"
@@ -126,7 +124,7 @@ func forwardCommand(env *cluster.Env, name string) string {
 
 // runForward runs Forward in a detached process, or in this process if the kluster binary is not
 // available.
-func runForward(ctx context.Context, env *cluster.Env, name string) error {
+func runForward(ctx context.Context, env *Env, name string) error {
 	if env.Binary == "" {
 		return Forward(ctx, env, name)
 	}

@@ -1,4 +1,4 @@
-package innode
+package cluster
 
 import (
 	"archive/tar"
@@ -11,12 +11,11 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/tarstream"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // ReadFile reads a file from a machine, which need not be running.
-func ReadFile(ctx context.Context, p provider.Provider, id, path string) ([]byte, error) {
-	files, err := ReadTree(ctx, p, id, path)
+func (n Node) ReadFile(ctx context.Context, path string) ([]byte, error) {
+	files, err := n.ReadTree(ctx, path)
 	if err != nil {
 		return nil, err
 	}
@@ -31,9 +30,9 @@ const maxFileSize = 8 << 20
 
 // ReadTree reads a file, or all files under a directory, from a node. It preserves modes and
 // symlinks, and fails if a file is larger than maxFileSize.
-func ReadTree(ctx context.Context, p provider.Provider, id, at string) ([]nodespec.File, error) {
+func (n Node) ReadTree(ctx context.Context, at string) ([]nodespec.File, error) {
 	var files []nodespec.File
-	err := Walk(ctx, p, id, at, func(f nodespec.File, content io.Reader) error {
+	err := n.Walk(ctx, at, func(f nodespec.File, content io.Reader) error {
 		if f.Link == "" {
 			data, err := io.ReadAll(io.LimitReader(content, maxFileSize+1))
 			if err != nil {
@@ -55,10 +54,8 @@ func ReadTree(ctx context.Context, p provider.Provider, id, at string) ([]nodesp
 
 // Walk calls visit for a file, or for all files and symlinks under a directory, in a node. The
 // files have no Data: visit reads as much of their content as it needs.
-func Walk(
-	ctx context.Context, p provider.Provider, id, at string, visit func(f nodespec.File, content io.Reader) error,
-) error {
-	stream, err := p.CopyFrom(ctx, id, at)
+func (n Node) Walk(ctx context.Context, at string, visit func(f nodespec.File, content io.Reader) error) error {
+	stream, err := n.Env.Provider.CopyFrom(ctx, n.ID, at)
 	if err != nil {
 		return err
 	}
@@ -73,8 +70,8 @@ func Walk(
 }
 
 // ReadJSON decodes a JSON file in a node. The what parameter describes the file in errors.
-func ReadJSON[T any](ctx context.Context, p provider.Provider, n provider.Node, file, what string) (value T, err error) {
-	data, err := ReadFile(ctx, p, n.ID, file)
+func ReadJSON[T any](ctx context.Context, n Node, file, what string) (value T, err error) {
+	data, err := n.ReadFile(ctx, file)
 	if err != nil {
 		return value, fmt.Errorf("reading %s: %w", what, err)
 	}
@@ -85,10 +82,10 @@ func ReadJSON[T any](ctx context.Context, p provider.Provider, n provider.Node, 
 }
 
 // PutFiles copies files into a node, which need not be running.
-func PutFiles(ctx context.Context, p provider.Provider, n provider.Node, files ...nodespec.File) error {
+func (n Node) PutFiles(ctx context.Context, files ...nodespec.File) error {
 	archive, err := TarOf(files, time.Now())
 	if err != nil {
 		return fmt.Errorf("archiving files for %s: %w", n.Name, err)
 	}
-	return p.CopyTo(ctx, n.ID, "/", archive)
+	return n.Env.Provider.CopyTo(ctx, n.ID, "/", archive)
 }

@@ -1,4 +1,4 @@
-package provision
+package apicall
 
 import (
 	"maps"

@@ -1,4 +1,4 @@
-package innode
+package cluster
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // KubeadmCerts is a regular expression that matches the files kubeadm rewrites when it renews
@@ -17,8 +16,8 @@ const KubeadmCerts = `/etc/kubernetes/(admin|super-admin|controller-manager|sche
 
 // MountedAt returns the first mount point in a running node that matches the regular expression, or
 // "" if none matches. Commands call MountedAt to avoid overwriting a file that the user mounted.
-func MountedAt(ctx context.Context, p provider.Provider, n provider.Node, paths *regexp.Regexp) (string, error) {
-	out, err := Output(ctx, p, n, "findmnt", "-rno", "TARGET")
+func (n Node) MountedAt(ctx context.Context, paths *regexp.Regexp) (string, error) {
+	out, err := n.Output(ctx, "findmnt", "-rno", "TARGET")
 	if err != nil {
 		return "", fmt.Errorf("listing the mounts of node %s: %w", n.Name, err)
 	}

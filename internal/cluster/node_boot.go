@@ -1,4 +1,4 @@
-package innode
+package cluster
 
 import (
 	"bytes"
@@ -20,14 +20,14 @@ import (
 const bootPoll = 500 * time.Millisecond
 
 // WaitBooted waits until systemd and the container runtime of a node are up.
-func WaitBooted(ctx context.Context, p provider.Provider, n provider.Node) error {
+func (n Node) WaitBooted(ctx context.Context) error {
 	defer trace.Start(ctx, trace.Act, n.Name, "wait until it has booted").End()
 	wait.For(ctx, bootPoll) // no node boots faster than this
 	err := wait.Poll(ctx, wait.EveryExpensive(bootPoll), func(ctx context.Context) (bool, error) {
-		if err := p.Stat(ctx, n.ID, nodespec.BootedFile); !errors.Is(err, provider.ErrNotFound) {
+		if err := n.Env.Provider.Stat(ctx, n.ID, nodespec.BootedFile); !errors.Is(err, provider.ErrNotFound) {
 			return err == nil, err
 		}
-		return false, stillRuns(ctx, p, n)
+		return false, n.stillRuns(ctx)
 	})
 	if err != nil {
 		return fmt.Errorf("booting node %s: %w", n.Name, err)
@@ -36,26 +36,27 @@ func WaitBooted(ctx context.Context, p provider.Provider, n provider.Node) error
 }
 
 // stillRuns returns an error if the node's init process has exited or the node was removed.
-func stillRuns(ctx context.Context, p provider.Provider, n provider.Node) error {
-	nodes, err := p.Nodes(ctx, provider.Selector{nodespec.LabelCluster: n.Labels[nodespec.LabelCluster]})
+func (n Node) stillRuns(ctx context.Context) error {
+	nodes, err := n.Env.Select(ctx, provider.Selector{nodespec.LabelCluster: n.Labels[nodespec.LabelCluster]})
 	if err != nil {
 		return err
 	}
-	i := slices.IndexFunc(nodes, func(now provider.Node) bool { return now.ID == n.ID })
+	i := slices.IndexFunc(nodes, func(now Node) bool { return now.ID == n.ID })
 	if i < 0 {
 		return errors.New("the node was removed")
 	}
 	if now := nodes[i]; now.State != provider.StateRunning {
-		return ExitedError(ctx, p, now)
+		return now.ExitedError(ctx)
 	}
 	return nil
 }
 
 // ExitedError returns the error for a machine that exited unexpectedly. The error includes the last
 // minute of the machine's console output.
-func ExitedError(ctx context.Context, p provider.Provider, n provider.Node) error {
+func (n Node) ExitedError(ctx context.Context) error {
 	var console bytes.Buffer
-	_ = p.Logs(ctx, n.ID, provider.LogOptions{Since: provider.NodeTime(ctx, p, time.Now()).Add(-time.Minute)}, &console) // the console output is optional
+	since := provider.NodeTime(ctx, n.Env.Provider, time.Now()).Add(-time.Minute)
+	_ = n.Env.Provider.Logs(ctx, n.ID, provider.LogOptions{Since: since}, &console) // the console output is optional
 	err := fmt.Errorf("%s is %s: its init process exited with status %d", n.Name, n.State, n.ExitCode)
 	return failure.With(err, failure.Output(string(redact.Text(console.Bytes()))))
 }

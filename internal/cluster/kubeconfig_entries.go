@@ -1,4 +1,4 @@
-package apiaccess
+package cluster
 
 import (
 	"context"
@@ -7,15 +7,13 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/input"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/naming"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // RemoveEntry removes a cluster from the given kubeconfig files, skipping missing files. It removes
 // only entries with one of the given creation IDs, so another cluster of the same name is kept.
-func RemoveEntry(ctx context.Context, env *cluster.Env, paths []string, cluster string, creations []string) error {
+func RemoveEntry(ctx context.Context, env *Env, paths []string, cluster string, creations []string) error {
 	var errs []error
 	for _, p := range paths {
 		for _, entry := range entriesIn(env, p, cluster) {
@@ -31,7 +29,7 @@ func RemoveEntry(ctx context.Context, env *cluster.Env, paths []string, cluster 
 
 // entriesIn returns the context names in a kubeconfig file that may belong to the cluster. A
 // context with a kind-style name is assumed to belong to kind, unless it has a kluster creation ID.
-func entriesIn(env *cluster.Env, path, cluster string) []string {
+func entriesIn(env *Env, path, cluster string) []string {
 	conf, _ := input.Kubeconfig.ReadFile(path) // a missing file has no entries
 	return slices.DeleteFunc(env.ContextsOf(cluster), func(entry string) bool {
 		return entry == naming.Kind.Context(cluster) && kubeconfig.CreationIn(conf, entry) == ""
@@ -40,7 +38,7 @@ func entriesIn(env *cluster.Env, path, cluster string) []string {
 
 // EntryCreations returns the creation IDs that the given kubeconfig files hold for a cluster name.
 // These IDs distinguish clusters that have the same name.
-func EntryCreations(env *cluster.Env, paths []string, cluster string) []string {
+func EntryCreations(env *Env, paths []string, cluster string) []string {
 	var ids []string
 	for _, p := range paths {
 		conf, _ := input.Kubeconfig.ReadFile(p) // a missing file has no entries
@@ -55,8 +53,8 @@ func EntryCreations(env *cluster.Env, paths []string, cluster string) []string {
 
 // WithRecordedKubeconfig returns the given paths plus the kubeconfig file that was updated when the
 // cluster was created.
-func WithRecordedKubeconfig(paths []string, nodes []provider.Node) []string {
-	f, err := cluster.FactsOf(nodes)
+func WithRecordedKubeconfig(paths []string, nodes []Node) []string {
+	f, err := FactsOf(nodes)
 	if err != nil || f.Kubeconfig == "" || slices.ContainsFunc(paths, sameFile(f.Kubeconfig)) {
 		return paths
 	}

@@ -1,4 +1,4 @@
-package innode
+package cluster
 
 import (
 	"archive/tar"
