@@ -21,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/cleanup"
 	"github.com/kluster-project/kluster/internal/ops/create"
 	"github.com/kluster-project/kluster/internal/ops/load"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/ops/pool"
 	"github.com/kluster-project/kluster/internal/ops/snapshot"
 	"github.com/kluster-project/kluster/internal/setup"
@@ -34,6 +35,13 @@ import (
 // ErrNotFound indicates that a cluster, node or snapshot does not exist. Test for it with
 // [errors.Is].
 var ErrNotFound = errors.New("not found")
+
+// ErrWorkloads indicates that an operation has done its work, but has broken a workload or failed your check.
+// ErrNotReady indicates that it has left the cluster not ready. In both cases, the cluster is kept.
+var (
+	ErrWorkloads = outcome.ErrWorkloads
+	ErrNotReady  = outcome.ErrNotReady
+)
 
 // Options configures [Connect]. The zero value uses the same defaults as the kluster command.
 type Options struct {
@@ -148,7 +156,8 @@ type CreateOptions struct {
 const defaultTimeout = 5 * time.Minute
 
 // Create creates a cluster and waits until all nodes are Ready and DNS resolves from a pod. If it
-// fails or ctx is canceled, it removes the partial cluster unless opt.Retain is set.
+// fails or ctx is canceled, it removes the partial cluster unless opt.Retain is set. With
+// [ErrWorkloads] or [ErrNotReady], it keeps the cluster and returns it too.
 func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error) {
 	var from *snapshotfmt.Snapshot
 	if opt.From != "" {
@@ -164,14 +173,15 @@ func (e *Engine) Create(ctx context.Context, opt CreateOptions) (*Cluster, error
 		return nil, err
 	}
 	e.printNotes(cfg)
-	_, err = create.Run(ctx, e.env, create.Options{
+	created, err := create.Run(ctx, e.env, create.Options{
 		Config: cfg, Wait: cmp.Or(opt.Timeout, defaultTimeout), Retain: opt.Retain, Kubeconfig: opt.Kubeconfig, NoKubeconfig: opt.Kubeconfig == "",
-		From: from, NewCA: opt.NewCA,
+		From: from, NewCA: opt.NewCA, KeepUnready: true,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Cluster{engine: e, name: cfg.Name}, nil
+	c := &Cluster{engine: e, name: cfg.Name}
+	return c, c.conclude("created the cluster", created.Outcome, nil)
 }
 
 func (e *Engine) printNotes(cfg *clusterconfig.Cluster) {

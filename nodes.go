@@ -116,8 +116,11 @@ func (c *Cluster) runOnNodes(ctx context.Context, verb lifecycle.Verb, force boo
 }
 
 func (c *Cluster) run(ctx context.Context, verb lifecycle.Verb, force bool, nodes ...string) error {
-	_, err := lifecycle.Run(ctx, c.engine.env, lifecycle.Options{Verb: verb, Cluster: c.name, Nodes: nodes, Force: force})
-	return markNotFound(err)
+	result, err := lifecycle.Run(ctx, c.engine.env, lifecycle.Options{Verb: verb, Cluster: c.name, Nodes: nodes, Force: force})
+	if err != nil {
+		return markNotFound(err)
+	}
+	return c.conclude("the "+string(verb)+" has ended", result.Outcome, nil)
 }
 
 // Exec runs a command as root in a node and returns its standard output. If the command exits with
@@ -156,7 +159,7 @@ func (c *Cluster) AddNodes(ctx context.Context, opt AddOptions) ([]string, error
 	for _, n := range added.Nodes {
 		names = append(names, n.Name)
 	}
-	return names, nil
+	return names, c.conclude("added the nodes", added.Outcome, nil)
 }
 
 // RemoveOptions configures [Cluster.RemoveNodes].
@@ -175,13 +178,13 @@ func (c *Cluster) RemoveNodes(ctx context.Context, opt RemoveOptions, nodes ...s
 	if len(nodes) == 0 {
 		return Verdict{}, nil
 	}
-	_, verdict, err := node.Remove(ctx, c.engine.env, node.RemoveOptions{
+	_, o, err := node.Remove(ctx, c.engine.env, node.RemoveOptions{
 		Cluster: c.name, Nodes: nodes, Force: opt.Force, Timeout: cmp.Or(opt.Timeout, defaultTimeout),
 	})
-	return c.conclude(verdict, err)
+	return verdictOf(o.Verdict), c.conclude("removed the nodes", o, err)
 }
 
-// WaitReady blocks until all nodes are running and Ready, and all API servers respond. If a node
+// WaitReady blocks until all nodes are running and Ready, and the cluster is ready; see docs/clusters.md. If a node
 // fails but its container keeps running, Kubernetes may still report it Ready for up to 50 seconds.
 func (c *Cluster) WaitReady(ctx context.Context) error {
 	return markNotFound(lifecycle.WaitReady(ctx, c.engine.env, c.name))

@@ -3,10 +3,10 @@ package kluster
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/ops/runtimeswap"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 )
@@ -32,18 +32,17 @@ type SwapOptions struct {
 }
 
 // SwapRuntime replaces the container runtime of nodes, one at a time, and waits for the workloads. A
-// broken workload is an error only if its PodDisruptionBudget stops the swap. The verdict is returned
-// in that case too.
+// broken workload or a failed check gives [ErrWorkloads]. The verdict is returned in that case too.
 func (c *Cluster) SwapRuntime(ctx context.Context, opt SwapOptions) (Verdict, error) {
-	done, judged, err := runtimeswap.Run(ctx, c.engine.env, runtimeswap.Options{
+	done, o, err := runtimeswap.Run(ctx, c.engine.env, runtimeswap.Options{
 		Cluster: c.name, Nodes: opt.Nodes, Runtime: opt.Runtime, OCIRuntime: opt.OCIRuntime,
 		Force: opt.Force, Check: opt.Check, Watch: opt.Watch, Timeout: cmp.Or(opt.Timeout, defaultTimeout),
 	})
-	verdict, err := c.conclude(judged, err)
 
+	verdict := verdictOf(o.Verdict)
 	lost := xslices.FlatMap(done, func(s runtimeswap.Swapped) []string { return s.LostImages })
 	verdict.LostImages = xslices.Distinct(lost)
-	return verdict, err
+	return verdict, c.conclude("swapped the runtime", o, err)
 }
 
 // Verdict says what a swap or a removal of nodes has shown about the workloads; see docs/runtimes.md.
@@ -95,21 +94,17 @@ type CheckResult struct {
 	Evidence string
 }
 
-// conclude logs the verdict of an operation, which is nil if no node was changed, and returns it with
-// the operation's error. Workloads that could not be checked are an error too.
-func (c *Cluster) conclude(v *workload.Verdict, err error) (Verdict, error) {
-	if v == nil {
-		return Verdict{}, markNotFound(err)
-	}
-	v.Report(c.engine.env.Reporter)
-
-	if v.Error != "" && err == nil {
-		err = errors.New("checking the workloads: " + v.Error)
-	}
-	return verdictOf(v), err
+// conclude logs the outcome of an operation, and returns its error. work is the error of the change itself.
+func (c *Cluster) conclude(done string, o outcome.Outcome, work error) error {
+	o.Report(c.engine.env.Reporter)
+	return markNotFound(o.Err(done, work))
 }
 
+// verdictOf returns the zero value for nil, which means that no node was changed.
 func verdictOf(v *workload.Verdict) Verdict {
+	if v == nil {
+		return Verdict{}
+	}
 	verdict := Verdict{NothingTested: v.NothingTested, Check: (*CheckResult)(v.Check)}
 	for _, b := range v.Broken {
 		verdict.Broken = append(verdict.Broken, BrokenWorkload{

@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle/certs"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 )
 
 const certsRenewLong = `Renew the certificates of the control plane nodes, the kubelets and your kubeconfig, even if they
@@ -33,11 +35,11 @@ func newCertsCmd(a *app) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a.Reporter().Note("the certificates of cluster %q are valid until %s", opts.Cluster, renewed.Expires.Local().Format(time.DateOnly))
+			line := fmt.Sprintf("the certificates of cluster %q are valid until %s", opts.Cluster, renewed.Expires.Local().Format(time.DateOnly))
 			if len(renewed.Kubeconfigs) == 0 {
 				a.Reporter().Note("no kubeconfig has this cluster's context; add it with: kluster export kubeconfig %s", opts.Cluster)
 			}
-			return a.Print(output.Value, renewed, opts.Cluster)
+			return finish(a, renewed.Outcome, outcome.Summary{Done: line}, a.Print(output.Value, renewed, opts.Cluster), outcome.IfBroken)
 		},
 	}
 	a.AddClusterArg(renew, &opts.Cluster)

@@ -9,10 +9,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/component"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 )
 
 func newComponentCmd(a *app) *cobra.Command {
@@ -100,16 +102,33 @@ func (o *componentOptions) addFlags(a *app, cmd *cobra.Command) {
 	}
 }
 
-// print prints the changed components, even if the change failed on a later node.
-func (o *componentOptions) print(a *app, done []component.Replaced, err error) error {
-	names := xslices.Map(done, func(r component.Replaced) string { return r.Node + "/" + r.Name })
+// changedComponent is one item of the result. The outcome is the same for all.
+type changedComponent struct {
+	component.Replaced
+	outcome.Outcome
+}
+
+// finish prints the changed components, even if the change failed on a later node.
+func (o *componentOptions) finish(a *app, result component.Result, verb string, err error) error {
+	var items []changedComponent
+	var names []string
+	for _, r := range result.Done {
+		items = append(items, changedComponent{r, result.Outcome})
+		names = append(names, r.Node+"/"+r.Name)
+	}
+	summary := outcome.Summary{Done: verb + " " + status.Count(len(items), "component")}
+	if len(items) == 0 {
+		summary.Done = "nothing to reset"
+	}
+
 	if !o.watch {
 		a.Close()
 	}
-	return errors.Join(err, a.Emit(o.output.Value, command.ListOf(done), names...))
+	err = errors.Join(err, a.Emit(o.output.Value, command.ListOf(items), names...))
+	return finish(a, result.Outcome, summary, err, outcome.IfBroken)
 }
 
-type installFunc func(context.Context, *cluster.Env, component.Options, component.Binaries) ([]component.Replaced, error)
+type installFunc func(context.Context, *cluster.Env, component.Options, component.Binaries) (component.Result, error)
 
 func newComponentInstallCmd(a *app, install installFunc, cmd *cobra.Command) *cobra.Command {
 	opts := &componentOptions{}
@@ -151,7 +170,7 @@ func runComponentInstall(ctx context.Context, a *app, opts *componentOptions, so
 	}
 	apply := func(binaries component.Binaries) error {
 		done, err := install(ctx, env, opts.Options, binaries)
-		return opts.print(a, done, err)
+		return opts.finish(a, done, "installed", err)
 	}
 	if opts.watch {
 		return component.Watch(ctx, sources, opts.build, env.Reporter, apply, func(err error) {
@@ -182,10 +201,7 @@ func newComponentResetCmd(a *app) *cobra.Command {
 				return err
 			}
 			done, err := component.Reset(cmd.Context(), env, opts.Options, names)
-			if err == nil && len(done) == 0 {
-				env.Reporter.Note("nothing to reset")
-			}
-			return opts.print(a, done, err)
+			return opts.finish(a, done, "reset", err)
 		},
 	}
 	opts.addFlags(a, cmd)

@@ -2,14 +2,15 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/create"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
@@ -135,7 +136,10 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	if err != nil {
 		return err
 	}
-	options := create.Options{Config: cfg, Wait: opts.wait, Retain: opts.retain, KeepReady: true, Kubeconfig: opts.kubeconfig, From: from, NewCA: opts.newCA}
+	options := create.Options{
+		Config: cfg, Wait: opts.wait, Retain: opts.retain, KeepReady: true, KeepUnready: true,
+		Kubeconfig: opts.kubeconfig, From: from, NewCA: opts.newCA,
+	}
 	if opts.dryRun {
 		return dryRun(ctx, a, env, options, opts.output.Value)
 	}
@@ -146,11 +150,14 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	return printSummary(a, summary, opts)
 }
 
-func printSummary(a *app, s *cluster.Summary, opts *createOptions) error {
+func printSummary(a *app, s create.Created, opts *createOptions) error {
 	for _, note := range s.Notes {
 		a.Reporter().Note("%s", note)
 	}
-	a.Reporter().Note("cluster %q with %s is ready after %s; try: %s",
-		s.Name, status.Count(countNodes(s.Nodes), "node"), status.Short(s.Took), advice(s, opts.kubeconfig))
-	return a.Print(opts.output.Value, s, s.Name)
+	subject := fmt.Sprintf("cluster %q with %s", s.Name, status.Count(countNodes(s.Nodes), "node"))
+	summary := outcome.Summary{
+		Done:  "created " + subject,
+		Ready: fmt.Sprintf("%s is ready after %s; try: %s", subject, status.Short(s.Took), advice(s.Summary, opts.kubeconfig)),
+	}
+	return finish(a, s.Outcome, summary, a.Print(opts.output.Value, s, s.Name), outcome.IfBroken)
 }

@@ -4,13 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cli/command"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 )
 
 // lifecycleOptions are the flags and arguments of the lifecycle commands, such as stop and start.
@@ -37,12 +40,12 @@ or the host restarts.`,
 	startCluster = lifecycleVerb{
 		lifecycle.Start, "ready", "Start a cluster and wait until it is ready",
 		`Start a cluster's stopped nodes and registries, resume its paused nodes, and wait until all nodes
-are Ready. Then wait up to a minute for pods. Addresses, ports, certificates and data are unchanged.`,
+are Ready. Then wait for the pods. Addresses, ports, certificates and data are unchanged.`,
 	}
 	restartCluster = lifecycleVerb{
 		lifecycle.Restart, "ready", "Restart a cluster and wait until it is ready",
-		`Stop and start all nodes of a cluster, and wait until they are Ready. Then wait up to a minute for
-pods. Addresses, ports and data are kept.`,
+		`Stop and start all nodes of a cluster, and wait until they are Ready. Then wait for the pods.
+Addresses, ports and data are kept.`,
 	}
 	pauseCluster = lifecycleVerb{
 		lifecycle.Pause, "paused", "Pause all nodes of a cluster",
@@ -51,8 +54,8 @@ get no response. Run "kluster resume" to continue.`,
 	}
 	resumeCluster = lifecycleVerb{
 		lifecycle.Resume, "ready", "Resume a paused cluster and wait until it is ready",
-		`Resume the paused nodes of a cluster, and wait until they are Ready. Then wait up to a minute for
-leaders, pods and Service endpoints. Stopped nodes stay stopped.`,
+		`Resume the paused nodes of a cluster, and wait until they are Ready. Then wait for leaders, pods
+and Service endpoints. Stopped nodes stay stopped.`,
 	}
 )
 
@@ -89,36 +92,41 @@ func runLifecycle(cmd *cobra.Command, a *app, v lifecycleVerb, opts *lifecycleOp
 	if result == nil {
 		return err
 	}
+
+	names := []string{result.Cluster}
+	if len(opts.Nodes) > 0 {
+		names = xslices.Map(result.Nodes, func(n lifecycle.NodeResult) string { return n.Node })
+	}
+	summary := v.summary(result, names, len(opts.Nodes) == 0, began)
 	if err != nil {
-		return errors.Join(err, a.Print(opts.output.Value, result))
+		names = nil
 	}
-	reportLifecycle(a, v, opts.Options, result, time.Since(began))
-	if len(opts.Nodes) == 0 {
-		return a.Print(opts.output.Value, result, result.Cluster)
-	}
-	var names []string
-	for _, n := range result.Nodes {
-		names = append(names, n.Node)
-	}
-	return a.Print(opts.output.Value, result, names...)
+	err = errors.Join(err, a.Print(opts.output.Value, result, names...))
+	return finish(a, result.Outcome, summary, err, outcome.IfBroken)
 }
 
-// reportLifecycle reports the outcome of a lifecycle command.
-func reportLifecycle(a *app, v lifecycleVerb, opt lifecycle.Options, result *lifecycle.Result, took time.Duration) {
+// summary describes what a command did to the named nodes, or to the named cluster.
+func (v lifecycleVerb) summary(result *lifecycle.Result, names []string, isCluster bool, began time.Time) outcome.Summary {
+	subject, is := strings.Join(names, ", "), " is "
+	if isCluster {
+		subject = "cluster " + subject
+	} else if len(names) > 1 {
+		is = " are "
+	}
+
+	isPaused := func(n lifecycle.NodeResult) bool { return n.State == v.done }
 	switch {
-	case slices.ContainsFunc(result.Nodes, func(n lifecycle.NodeResult) bool { return n.OutOfService }):
-		a.Reporter().Note("the containers of cluster %s are running, but not all nodes are ready", result.Cluster)
-		return
-	case !result.Changed() && v.verb == lifecycle.Pause && !slices.ContainsFunc(result.Nodes, func(n lifecycle.NodeResult) bool { return n.State == v.done }):
-		a.Reporter().Note("cluster %s is stopped, so there is nothing to pause", result.Cluster)
-	case !result.Changed() && len(opt.Nodes) == 0:
-		a.Reporter().Note("cluster %s is already %s", result.Cluster, v.done)
-	case len(opt.Nodes) == 0:
-		a.Reporter().Note("cluster %s is %s (took %s)", result.Cluster, v.done, status.Short(took))
+	case result.Changed():
+		summary := did(began, "%s %s", pastTense[v.verb], subject)
+		summary.Ready = fmt.Sprintf("%s%s%s (took %s)", subject, is, v.done, status.Short(time.Since(began)))
+		return summary
+	case v.verb == lifecycle.Pause && !slices.ContainsFunc(result.Nodes, isPaused):
+		return outcome.Summary{Done: subject + " is stopped, so there is nothing to pause"}
 	}
-	for _, n := range result.Nodes {
-		if len(opt.Nodes) > 0 && !n.Changed {
-			a.Reporter().Note("%s is already %s", n.Node, v.done)
-		}
-	}
+	return outcome.Summary{Done: fmt.Sprintf("%s had nothing to %s", subject, v.verb), Ready: subject + is + "already " + v.done}
+}
+
+var pastTense = map[lifecycle.Verb]string{
+	lifecycle.Stop: "stopped", lifecycle.Start: "started", lifecycle.Restart: "restarted",
+	lifecycle.Reboot: "rebooted", lifecycle.Pause: "paused", lifecycle.Resume: "resumed",
 }

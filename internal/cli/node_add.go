@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/ops/node"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -88,10 +89,10 @@ func runNodeAdd(ctx context.Context, a *app, opts *nodeAddOptions) error {
 	for _, note := range added.Notes {
 		a.Reporter().Note("%s", note)
 	}
-	a.Reporter().Note("added %s to cluster %s in %s", status.Count(len(added.Nodes), "node"), opts.Cluster, status.Short(time.Since(began)))
+	summary := did(began, "added %s to cluster %s", status.Count(len(added.Nodes), "node"), opts.Cluster)
 	names := make([]string, 0, len(added.Nodes))
 	for _, n := range added.Nodes {
 		names = append(names, n.Name)
 	}
-	return a.Print(opts.output.Value, added, names...)
+	return finish(a, added.Outcome, summary, a.Print(opts.output.Value, added, names...), outcome.IfBroken)
 }

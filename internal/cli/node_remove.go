@@ -83,14 +83,12 @@ func runNodeRemove(ctx context.Context, a *app, opts *nodeRemoveOptions) error {
 		}
 	}
 	began := time.Now()
-	removed, verdict, err := node.Remove(ctx, env, opts.RemoveOptions)
-	if err == nil {
-		a.Reporter().Note("removed %s from cluster %s in %s", status.Count(len(removed), "node"), opts.Cluster, status.Short(time.Since(began)))
-	}
+	removed, o, err := node.Remove(ctx, env, opts.RemoveOptions)
+	summary := did(began, "removed %s from cluster %s", status.Count(len(removed), "node"), opts.Cluster)
 	names := make([]string, 0, len(removed))
 	for _, n := range removed {
 		names = append(names, n.Node)
 	}
 	err = errors.Join(err, a.Print(opts.output.Value, command.ListOf(removed), names...))
-	return endWithVerdict(a, err, verdict, opts.verdict)
+	return finish(a, o, summary, err, opts.verdict.policy())
 }

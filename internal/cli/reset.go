@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"fmt"
 	"path"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/ops/reset"
 )
 
@@ -157,11 +159,9 @@ func printReset(a *app, r *reset.Result, resetErr error, format string) error {
 	}
 	noteNodesAndVolumes(a, r)
 	notePods(a, r)
-	if resetErr == nil {
-		took := status.Short(time.Duration(r.Seconds * float64(time.Second)))
-		a.Reporter().Note("cluster %q is reset to %q after %s (%s)", r.Cluster, r.Checkpoint, took, describePath(r))
-	}
-	return cmp.Or(a.Print(format, r, r.Cluster), resetErr)
+	took := status.Short(time.Duration(r.Seconds * float64(time.Second)))
+	line := fmt.Sprintf("cluster %q is reset to %q after %s (%s)", r.Cluster, r.Checkpoint, took, describePath(r))
+	return finish(a, r.Outcome, outcome.Summary{Done: line}, cmp.Or(a.Print(format, r, r.Cluster), resetErr), outcome.IfBroken)
 }
 
 func noteNodesAndVolumes(a *app, r *reset.Result) {

@@ -109,7 +109,7 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 		return err
 	}
 	began := time.Now()
-	done, verdict, err := runtimeswap.Run(ctx, env, opts.Options)
+	done, o, err := runtimeswap.Run(ctx, env, opts.Options)
 	if opts.DryRun {
 		return printRisks(a, opts, done, err)
 	}
@@ -119,11 +119,9 @@ func runRuntimeSwap(ctx context.Context, a *app, opts *runtimeSwapOptions) error
 			names = append(names, s.Node)
 		}
 	}
-	if err == nil {
-		a.Reporter().Note("swapped the runtime of %s in %s", status.Count(len(names), "node"), status.Short(time.Since(began)))
-	}
+	summary := did(began, "swapped the runtime of %s", status.Count(len(names), "node"))
 	err = errors.Join(err, a.Print(opts.output.Value, command.ListOf(done), names...))
-	return endWithVerdict(a, err, verdict, opts.verdict)
+	return finish(a, o, summary, err, opts.verdict.policy())
 }
 
 // printRisks prints the results of a dry run, even if refusal says that the swap could not start.
@@ -141,7 +139,7 @@ func printRisks(a *app, opts *runtimeSwapOptions, planned []runtimeswap.Swapped,
 	}
 
 	err := errors.Join(refusal, a.Print(opts.output.Value, planned, runtimeswap.Warnings(planned)...))
-	if err == nil && hasRisks && opts.verdict.setsExitCode() {
+	if err == nil && hasRisks && (opts.verdict.exitCode || opts.verdict.strict) {
 		return command.ExitStatus(failure.CodeTests)
 	}
 	return err

@@ -65,16 +65,14 @@ func runUpgrade(ctx context.Context, a *app, opts upgrade.Options, format string
 		return err
 	}
 	began := time.Now()
-	done, verdict, err := upgrade.Run(ctx, env, opts)
+	done, o, err := upgrade.Run(ctx, env, opts)
 	var names []string // the upgraded nodes
 	for _, n := range done {
 		if n.Upgraded {
 			names = append(names, n.Node)
 		}
 	}
-	if err == nil {
-		a.Reporter().Note("upgraded %s in %s", status.Count(len(names), "node"), status.Short(time.Since(began)))
-	}
+	summary := did(began, "upgraded %s", status.Count(len(names), "node"))
 	err = errors.Join(err, a.Print(format, command.ListOf(done), names...))
-	return endWithVerdict(a, err, verdict, flags)
+	return finish(a, o, summary, err, flags.policy())
 }

@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cli/command"
-	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 )
 
@@ -19,8 +19,9 @@ import (
 const verdictHelp = `
 
 At the end, kluster waits for DNS and the workloads, and gives a verdict: each one is working,
-broken or not tested. With --exit-code, the status is 3 if one is broken, or if a swap or an upgrade
-has tested none of your workloads. --strict also fails on a warning or an untested workload.`
+broken or not tested. The status is 3 if one is broken, unless you pass --exit-code=false. With
+--exit-code, it is also 3 if a swap or an upgrade has tested none of your workloads. --strict also
+fails on a warning or an untested workload.`
 
 // checkHelp follows verdictHelp in the commands that have --check.
 const checkHelp = `
@@ -33,14 +34,29 @@ directory, and exits with status 3.`
 const forceUsage = "proceed even if etcd quorum or pods without a controller are lost"
 
 // verdictFlags selects the verdicts that give exit status 3.
-type verdictFlags struct{ exitCode, strict bool }
+type verdictFlags struct {
+	cmd              *cobra.Command
+	exitCode, strict bool
+}
 
 func (v *verdictFlags) addTo(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&v.exitCode, "exit-code", false, "exit with status 3 if the verdict on the workloads fails")
+	v.cmd = cmd
+	cmd.Flags().BoolVar(&v.exitCode, "exit-code", false,
+		"also exit with status 3 if no workload was tested; false ignores broken ones (default: only if one is broken)")
 	cmd.Flags().BoolVar(&v.strict, "strict", false, "like --exit-code, but also fail on a warning or an untested workload")
 }
 
-func (v verdictFlags) setsExitCode() bool { return v.exitCode || v.strict }
+func (v *verdictFlags) policy() outcome.Policy {
+	switch {
+	case v.strict:
+		return outcome.IfDoubtful
+	case v.exitCode:
+		return outcome.IfUnproven
+	case v.cmd.Flags().Changed("exit-code"):
+		return outcome.Never
+	}
+	return outcome.IfBroken
+}
 
 // addWatch adds --watch to a command whose cmd.PreRunE is already set.
 func addWatch(cmd *cobra.Command, watch *time.Duration) {
@@ -79,28 +95,24 @@ func isCommandLine(args []string) bool {
 	return len(args) > 1 || len(args) == 1 && strings.ContainsAny(args[0], `/\ `)
 }
 
-// endWithVerdict prints the verdict, which is nil if no node was changed, and returns the error with
-// which the command exits. The command has printed its result, which closes the progress display.
-func endWithVerdict(a *app, err error, verdict *workload.Verdict, flags verdictFlags) error {
-	if verdict != nil {
-		verdict.Strict = flags.strict
-	}
+// finish ends a command that has changed a cluster: it reports the outcome, and returns the error with which
+// the command exits. The command has printed its result, which may have closed the progress display.
+func finish(a *app, o outcome.Outcome, summary outcome.Summary, work error, policy outcome.Policy) error {
 	display := status.New(a.Screen())
-	verdict.Report(display)
-	display.Close()
+	defer display.Close()
 
-	return exitForVerdict(err, verdict, flags.setsExitCode())
+	if o.Verdict != nil {
+		o.Verdict.Strict = policy == outcome.IfDoubtful
+	}
+	o.Report(display)
+	line, err := o.Conclude(summary, work, policy)
+	if err == nil {
+		display.Note("%s", line)
+	}
+	return err
 }
 
-func exitForVerdict(err error, verdict *workload.Verdict, exitCode bool) error {
-	checkFailed := verdict != nil && verdict.Check != nil && !verdict.Check.Passed
-	switch {
-	case exitCode && errors.Is(err, drain.ErrReplicasDown):
-		return failure.With(err, failure.Exit(failure.CodeTests))
-	case err != nil:
-		return err
-	case checkFailed, exitCode && verdict.Fails():
-		return command.ExitStatus(failure.CodeTests)
-	}
-	return nil
+// did returns the summary of a command that began at the given time.
+func did(began time.Time, format string, args ...any) outcome.Summary {
+	return outcome.Summary{Done: fmt.Sprintf(format, args...) + " in " + status.Short(time.Since(began))}
 }

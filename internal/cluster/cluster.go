@@ -21,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // Cluster is an existing cluster.
@@ -138,4 +139,22 @@ func (c *Cluster) Apply(ctx context.Context, objects ...*unstructured.Unstructur
 		}
 	}
 	return nil
+}
+
+// IsDown reports whether the named machine exists, and is stopped or paused.
+func (c *Cluster) IsDown(name string) bool {
+	n, err := c.Machine(name)
+	return err == nil && !n.IsRunning()
+}
+
+// HasQuorum reports whether enough control planes run for etcd. One that never ran is not a member.
+func (c *Cluster) HasQuorum() bool {
+	members := xslices.Filter(c.ControlPlanes(), func(n Node) bool { return n.State != provider.StateCreated })
+	return len(xslices.Filter(members, Node.IsRunning)) >= Quorum(len(members))
+}
+
+// CanServeAPI reports whether the machines run that the API needs.
+func (c *Cluster) CanServeAPI() bool {
+	front, _, err := APIPort(c.Machines)
+	return err == nil && front.IsRunning() && c.HasQuorum()
 }

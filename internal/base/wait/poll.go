@@ -2,6 +2,7 @@ package wait
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
@@ -53,4 +54,21 @@ func Until(ctx context.Context, pace Pace, check func(context.Context) error) er
 		return err == nil, nil
 	})
 	return complaint
+}
+
+// Guard returns a context that ends with the first error of check, which runs once in each period until stop returns.
+func Guard(ctx context.Context, period time.Duration, check func(context.Context) error) (guarded context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for For(ctx, period) {
+			if err := check(ctx); err != nil {
+				cancel(err)
+			}
+		}
+	})
+	return ctx, func() {
+		cancel(nil)
+		running.Wait()
+	}
 }

@@ -3,6 +3,7 @@ package wait
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
@@ -36,4 +37,12 @@ func CauseOr(ctx context.Context, err error) error {
 		return context.Cause(ctx)
 	}
 	return err
+}
+
+// Interruption returns the reason why ctx was canceled. It returns nil if ctx is live, or has timed out.
+func Interruption(ctx context.Context) error {
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return context.Cause(ctx)
+	}
+	return nil
 }

@@ -71,6 +71,7 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	}
 	summary, err := create.Run(ctx, env, create.Options{
 		Config: cfg, Wait: opts.timeout(), ReadyLimit: opts.wait, Retain: opts.retain, Kubeconfig: opts.kubeconfig,
+		KeepUnready: true,
 	})
 	if exists, ok := errors.AsType[*clusterstate.ExistsError](err); ok {
 		return fmt.Errorf("node(s) already exist for a cluster with the name %q", exists.Name)
@@ -80,6 +81,9 @@ func runCreate(ctx context.Context, a *app, opts *createOptions) error {
 	}
 	for _, note := range summary.Notes {
 		a.Reporter().Note("%s", note)
+	}
+	if err := summary.Err("created the cluster", nil); err != nil { // kind does not fail for that
+		a.Reporter().Note("WARNING: %v", err)
 	}
 	a.say("Set kubectl context to %q", naming.Kind.Context(cfg.Name))
 	return nil

@@ -13,7 +13,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/loadbalancer"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -138,21 +137,3 @@ func Balancers(machines []cluster.Node) []cluster.Node {
 
 // ErrNoAPI is returned when a cluster has no running control plane.
 var ErrNoAPI = errors.New("the cluster has no running control plane")
-
-// OwnAPIServes checks that the API server on control plane n is ready. Each API server uses only
-// its local etcd member, so success also means that this etcd member has quorum.
-func OwnAPIServes(ctx context.Context, n cluster.Node) error {
-	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
-	defer cancel()
-	return n.Run(ctx, "kubectl", "--kubeconfig", cluster.AdminConf, "--server", "https://127.0.0.1:6443", "get", "--raw", "/readyz")
-}
-
-// WaitOwnAPI waits until the API server on control plane n is ready. It calls the optional check
-// function periodically, and stops if that returns an error.
-func WaitOwnAPI(ctx context.Context, n cluster.Node, check func(context.Context) error) error {
-	var last error
-	if err := apicall.Until(ctx, func(ctx context.Context) bool { last = OwnAPIServes(ctx, n); return last == nil }, check); err != nil {
-		return fmt.Errorf("waiting for the API server of %s (%w): %w", n.Name, last, err)
-	}
-	return nil
-}

@@ -138,17 +138,10 @@ func machineState(ctx context.Context, machines []cluster.Node) State {
 	if len(up) > 0 && !slices.ContainsFunc(up, cluster.Node.IsLoadBalancer) && IsShuttingDown(ctx, up[0]) {
 		return Stopping
 	}
-	front, _, err := cluster.APIPort(machines)
-	if err != nil || front.State != provider.StateRunning || 2*countControlPlanes(up) <= countControlPlanes(machines) {
+	if !(&cluster.Cluster{Machines: machines}).CanServeAPI() {
 		return Unreachable
 	}
 	return Degraded
-}
-
-// countControlPlanes counts the control plane nodes. It skips nodes that never ran, because they
-// are not etcd members.
-func countControlPlanes(nodes []cluster.Node) int {
-	return len(xslices.Filter(nodes, func(n cluster.Node) bool { return n.IsControlPlane() && n.State != provider.StateCreated }))
 }
 
 // IsShuttingDown reports whether systemd is shutting down in a node that is still running. This

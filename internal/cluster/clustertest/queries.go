@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
-	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -25,7 +24,7 @@ func AnswerQuery(n provider.Node, cmd provider.Command) bool {
 		fmt.Fprintf(cmd.Stdout, `{"containers": [{"id": "abc", "labels": {
 			"io.kubernetes.pod.namespace": "kube-system", "io.kubernetes.pod.name": "kube-apiserver-%s"}}]}`, n.Name)
 	case strings.HasSuffix(line, "|| preloaded"), strings.HasSuffix(line, " -maxdepth 0 -empty"), line == "systemctl is-system-running":
-	case strings.HasPrefix(line, "ctr deprecations list"), slices.Equal(cmd.Args, ready.ListCandidates):
+	case strings.HasPrefix(line, "ctr deprecations list"):
 	case cmd.Args[0] == "find" && cmd.Args[1] == nodespec.ManifestsDir:
 	case AnswerAgent(cmd, func(agentapi.Request) agentapi.Reply { return agentapi.Reply{} }):
 	case strings.Contains(line, nodespec.CheckpointDir+" list "):

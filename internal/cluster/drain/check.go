@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -14,7 +13,9 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -28,12 +29,11 @@ func (d *Drain) CheckReady(ctx context.Context) error {
 	if d.Node.State != provider.StateRunning {
 		return cluster.PreconditionError(fmt.Errorf("the node is %s", d.Node.State), "start the node first; to see which nodes are running, run: kluster get nodes")
 	}
-	n, err := d.NodeObject(ctx, d.Node.Name)
-	if err != nil {
+	if _, err := d.NodeObject(ctx, d.Node.Name); err != nil { // it outlasts an API that is restarting
 		return err
 	}
-	if why := apicall.NotReady(n); why != "" {
-		return cluster.PreconditionError(fmt.Errorf("the node is not Ready: %s", why),
+	if problems := ready.Check(ctx, ready.Node(d.Cluster, d.Node, ready.Expectation{})); len(problems) > 0 {
+		return cluster.PreconditionError(fmt.Errorf("the node is not Ready: %s", problems),
 			"check the kubelet's log: kluster logs %s --cluster %s", d.Node.Name, d.Name)
 	}
 	return nil
@@ -50,9 +50,7 @@ func (d *Drain) CanDrain(ctx context.Context) bool {
 		return false
 	}
 	n, err := d.NodeObject(ctx, d.Node.Name)
-	return err == nil && slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionUnknown
-	})
+	return err == nil && kubeletReports(n)
 }
 
 // ErrWouldBeLost means that an operation would discard pods or volumes, and so requires --force.
@@ -137,4 +135,9 @@ func (d *Drain) strictBudget(ctx context.Context, p corev1.Pod) (string, error) 
 func (d *Drain) undrainable(err error, pods []string) error {
 	return cluster.PreconditionError(fmt.Errorf("pods cannot be evicted: %s: %w", strings.Join(pods, ", "), err),
 		"add replicas or relax the budget; to list budgets, run: kluster kubectl -- get pdb --all-namespaces")
+}
+
+func kubeletReports(n *corev1.Node) bool {
+	state := readiness.NodeCondition(n).Status
+	return state == corev1.ConditionTrue || state == corev1.ConditionFalse
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -122,12 +121,12 @@ func (d *Drain) stop(ctx context.Context, runtime cri.Runtime, c container) erro
 	if name == apiServer {
 		grace = apiServerGrace
 	}
+
+	began := time.Now()
 	if err := d.stopWithin(ctx, runtime, c, grace); err != nil {
 		return err
 	}
-	if slices.Contains(ready.Elected, name) {
-		ready.ReleaseLeases(ctx, d.Cluster, name)
-	}
+	ready.ReleaseLeases(ctx, d.Cluster, d.Node, began, name)
 	return nil
 }
 

@@ -3,18 +3,14 @@ package drain
 
 import (
 	"context"
-	"fmt"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // Drain takes a node out of service for an upgrade, a container runtime swap or its removal.
@@ -71,39 +67,13 @@ func (d *Drain) Left(ctx context.Context) (bool, error) {
 	return err == nil && n.Annotations[cordonedFor] == d.Work, err
 }
 
-// Await waits until the kubelet has reported Ready after the given start time, with the expected
-// NodeInfo. The differs callback checks the NodeInfo: it describes a mismatch, or returns "". On a
-// control plane node, Await also waits for the API server.
-func (d *Drain) Await(ctx context.Context, step status.Step, started time.Time, differs func(corev1.NodeSystemInfo) string) error {
-	why := "no response from the API server yet"
-	err := apicall.Until(ctx, func(ctx context.Context) bool {
-		n, err := d.Client.CoreV1().Nodes().Get(ctx, d.Node.Name, metav1.GetOptions{})
-		if err != nil {
-			return false // the API server may be restarting
-		}
-		if why = differs(n.Status.NodeInfo); why == "" {
-			why = notReadySince(n, provider.NodeTime(ctx, d.Provider, started))
-		}
-		step.Detail(why)
-		return why == ""
-	}, nil)
-	if err != nil {
-		return fmt.Errorf("%w: %s", err, why)
+// Await waits until the node is back, and for a control plane's API server.
+func (d *Drain) Await(ctx context.Context, step status.Step, want ready.Expectation) error {
+	if err := ready.Await(ctx, step, ready.Node(d.Cluster, d.Node, want)); err != nil {
+		return err
 	}
 	if !d.Node.IsControlPlane() {
 		return nil
 	}
-	step.Detail("API server")
-	return apiservers.WaitOwnAPI(ctx, d.Node, nil)
-}
-
-// notReadySince returns the reason why a node is not Ready, or "" if it is Ready. It ignores
-// heartbeats from before the given time.
-func notReadySince(n *corev1.Node, since time.Time) string {
-	for _, c := range n.Status.Conditions {
-		if c.Type == corev1.NodeReady && c.LastHeartbeatTime.Time.Before(since.Truncate(time.Second)) {
-			return "no heartbeat from the kubelet yet"
-		}
-	}
-	return apicall.NotReady(n)
+	return ready.Await(ctx, step, ready.APIServer(d.Node))
 }

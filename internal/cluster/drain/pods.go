@@ -32,12 +32,15 @@ const pollEvery = 500 * time.Millisecond
 // and would keep coming back. Evict has no timeout of its own, so ctx should have a deadline.
 func (d *Drain) Evict(ctx context.Context, step status.Step) error {
 	if !d.CanDrain(ctx) {
-		return cmp.Or(context.Cause(ctx), status.Skip("the kubelet is not responding"))
+		return cmp.Or(context.Cause(ctx), errSilentKubelet)
 	}
 	err := d.drain(ctx, step)
 	d.Drained = err == nil
 	return err
 }
+
+// errSilentKubelet ends a drain whose pods would never terminate.
+var errSilentKubelet = status.Skip("the kubelet is not responding")
 
 // mayStay leaves the wait for CoreDNS to StopContainers, because it keeps serving for five seconds after
 // its eviction. That does not work for the only control plane, whose API the replacement needs.
@@ -81,6 +84,9 @@ func (d *Drain) drain(ctx context.Context, step status.Step) error {
 				}
 			}
 			step.Detail(status.Count(len(left), "pod") + " left")
+			if !d.CanDrain(ctx) && ctx.Err() == nil { // the Node of a dead kubelet stays Ready for almost a minute
+				return errSilentKubelet
+			}
 			if err := d.checkStuck(ctx, blocked); err != nil {
 				return err
 			}

@@ -1,8 +1,8 @@
 package provision
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -11,35 +11,44 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/base/trace"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
-// WaitNodes waits until all nodes are registered. If ready is true, they must also be Ready.
-func (b *Batch) WaitNodes(ctx context.Context, c *cluster.Cluster, step status.Step, ready bool) error {
-	defer trace.Start(ctx, trace.Act, "API", "wait for the nodes").End()
-	var missing []string
-	err := apicall.FollowNodes(ctx, c.Client, func(nodes map[string]*corev1.Node) (bool, error) {
-		missing = nil
-		for _, n := range b.Cfg.Nodes {
-			if node := nodes[n.Name]; node == nil {
-				missing = append(missing, n.Name+" is not registered")
-			} else if why := apicall.NotReady(node); ready && why != "" {
-				missing = append(missing, n.Name+": "+why)
+// Registered is met once all of the batch's nodes are registered. It watches them, which is quicker than polling.
+func (b *Batch) Registered(c *cluster.Cluster) ready.Condition {
+	return b.watchNodes(c, func(*corev1.Node) string { return "" })
+}
+
+// Ready is like Registered, for nodes that accept pods.
+func (b *Batch) Ready(c *cluster.Cluster) ready.Condition {
+	return b.watchNodes(c, readiness.NodeNotReady)
+}
+
+func (b *Batch) watchNodes(c *cluster.Cluster, whyNot func(*corev1.Node) string) ready.Condition {
+	return ready.Condition{Kind: ready.KindNode, Check: func(ctx context.Context) error {
+		missing := []string{"cannot list nodes"}
+		err := apicall.FollowNodes(ctx, c.Client, func(nodes map[string]*corev1.Node) (bool, error) {
+			missing = nil
+			for _, n := range b.Cfg.Nodes {
+				if node := nodes[n.Name]; node == nil {
+					missing = append(missing, n.Name+" is not registered")
+				} else if why := whyNot(node); why != "" {
+					missing = append(missing, n.Name+": "+why)
+				}
 			}
+			return len(missing) == 0, nil
+		})
+		if err != nil {
+			return errors.New(strings.Join(missing, "; "))
 		}
-		step.Detail(strings.Join(missing, ", "))
-		return len(missing) == 0, nil
-	})
-	if err != nil {
-		return fmt.Errorf("%w: %s", err, cmp.Or(strings.Join(missing, "; "), "cannot list nodes"))
-	}
-	return nil
+		return nil
+	}}
 }
 
 // ExcludeLabel excludes a node from LoadBalancer Services. kubeadm sets it on all control planes,

@@ -3,10 +3,8 @@ package ready
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 
 	"golang.org/x/net/dns/dnsmessage"
 	corev1 "k8s.io/api/core/v1"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -25,52 +24,51 @@ const DNSPods = "k8s-app=kube-dns"
 // exchangeScript sends its input to port 53 of $1, and prints the reply. It also runs on nodes with an older agent.
 const exchangeScript = `exec 3<>"/dev/udp/$1/53" && cat >&3 && timeout 1 dd bs=512 count=1 status=none <&3`
 
-// checkDNS asks the DNS Service from each node.
-func (c checker) checkDNS(ctx context.Context) error {
-	pods, err := c.dnsPods(ctx)
-	if err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(pods, readiness.PodReady) {
-		return nil
-	}
-	service, err := c.Client.CoreV1().Services(metav1.NamespaceSystem).Get(ctx, "kube-dns", metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("reading the DNS Service: %w", err)
-	}
-	server, err := netip.ParseAddr(service.Spec.ClusterIP)
-	if err != nil {
-		return fmt.Errorf("reading the DNS Service: %w", err)
-	}
-	isRestricted, err := c.hasDNSPolicies(ctx)
-	if err != nil {
-		return err
-	}
-	if isRestricted {
-		return nil
-	}
+// dns is met if the DNS Service answers a node, or the cluster's objects say that it need not.
+func dns(c *cluster.Cluster, n cluster.Node) Condition {
+	return onReadyNode(c, KindDNS, n, func(ctx context.Context, _ *corev1.Node) error {
+		service, err := c.Client.CoreV1().Services(metav1.NamespaceSystem).Get(ctx, "kube-dns", metav1.GetOptions{})
+		if err != nil {
+			return apicall.Ignore(err, apierrors.IsNotFound)
+		}
+		isExpected, err := servesNode(ctx, c, n)
+		if err != nil {
+			return err
+		}
+		server, _ := netip.ParseAddr(service.Spec.ClusterIP) // a headless Service has none
+		if !isExpected || !server.IsValid() {
+			return nil
+		}
 
-	nodes, err := c.proxiedNodes(ctx)
-	if err != nil {
-		return err
-	}
-	return errors.Join(xslices.ParallelMap(nodes, func(node cluster.Node) error {
-		if err := c.query(ctx, node, server); err != nil {
-			return fmt.Errorf("DNS does not answer on %s: %w", node.Name, err)
+		if err := query(ctx, n, server); err != nil {
+			return fmt.Errorf("DNS does not answer on %s: %w", n.Name, err)
 		}
 		return nil
-	})...)
+	})
 }
 
-// dnsPods returns the DNS pods that are not being deleted.
-func (c checker) dnsPods(ctx context.Context) ([]*corev1.Pod, error) {
-	return c.systemPods(ctx, DNSPods)
+// servesNode reports whether a node's queries should reach a DNS pod. A replacement of kube-proxy may serve
+// only pods, and so may a NetworkPolicy.
+func servesNode(ctx context.Context, c *cluster.Cluster, n cluster.Node) (bool, error) {
+	pods, err := systemPods(ctx, c, "k8s-app in (kube-dns, kube-proxy)")
+	if err != nil {
+		return false, err
+	}
+	var hasServer, hasProxy bool
+	for _, pod := range xslices.Filter(pods, readiness.PodReady) {
+		hasServer = hasServer || pod.Labels["k8s-app"] == "kube-dns"
+		hasProxy = hasProxy || pod.Labels["k8s-app"] == "kube-proxy" && pod.Spec.NodeName == n.Name
+	}
+
+	policies, err := c.Client.NetworkingV1().NetworkPolicies(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return false, fmt.Errorf("listing NetworkPolicies: %w", err)
+	}
+	return hasServer && hasProxy && len(policies.Items) == 0, nil
 }
 
-func (c checker) systemPods(ctx context.Context, selector string) ([]*corev1.Pod, error) {
+// systemPods omits the pods that are being deleted, and those whose status is stale because their machine is down.
+func systemPods(ctx context.Context, c *cluster.Cluster, selector string) ([]*corev1.Pod, error) {
 	list, err := c.Client.CoreV1().Pods(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{LabelSelector: selector})
 	if err != nil {
 		return nil, fmt.Errorf("listing the pods with %s: %w", selector, err)
@@ -78,47 +76,16 @@ func (c checker) systemPods(ctx context.Context, selector string) ([]*corev1.Pod
 
 	var pods []*corev1.Pod
 	for i, pod := range list.Items {
-		if pod.DeletionTimestamp == nil {
+		if pod.DeletionTimestamp == nil && !c.IsDown(pod.Spec.NodeName) {
 			pods = append(pods, &list.Items[i])
 		}
 	}
 	return pods, nil
 }
 
-// hasDNSPolicies reports whether NetworkPolicies may keep a node's queries from the DNS pods.
-func (c checker) hasDNSPolicies(ctx context.Context) (bool, error) {
-	policies, err := c.Client.NetworkingV1().NetworkPolicies(metav1.NamespaceSystem).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return false, fmt.Errorf("listing NetworkPolicies: %w", err)
-	}
-	return len(policies.Items) > 0, nil
-}
-
-// proxiedNodes returns the Ready nodes that run kube-proxy. Its replacements may serve only pods.
-func (c checker) proxiedNodes(ctx context.Context) ([]cluster.Node, error) {
-	nodes, err := c.readyNodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	proxies, err := c.systemPods(ctx, "k8s-app=kube-proxy")
-	if err != nil {
-		return nil, err
-	}
-
-	var machines []cluster.Node
-	for _, node := range nodes {
-		serves := func(pod *corev1.Pod) bool { return pod.Spec.NodeName == node.Name && readiness.PodReady(pod) }
-		if slices.ContainsFunc(proxies, serves) {
-			machine, _ := c.machine(node.Name)
-			machines = append(machines, machine)
-		}
-	}
-	return machines, nil
-}
-
 // query asks the server for its own name, which works with any cluster domain. It accepts any reply, because
 // the user may have changed the zones.
-func (c checker) query(ctx context.Context, node cluster.Node, server netip.Addr) error {
+func query(ctx context.Context, node cluster.Node, server netip.Addr) error {
 	question := dnsmessage.Question{
 		Name: dnsmessage.MustNewName(reverseName(server)), Type: dnsmessage.TypePTR, Class: dnsmessage.ClassINET,
 	}

@@ -1,107 +1,157 @@
-// Package ready defines when a cluster is ready. Every command that boots or changes nodes ends with it:
+// Package ready defines when a cluster is ready, as a list of conditions, and has the one loop that waits for them.
 //
-//   - The API server reaches the kubelet of each Ready node, and may read logs there.
-//   - The controller manager and the scheduler have leaders that run.
-//   - The cluster's DNS answers on each Ready node.
-//
-// Ready pods and their Services come first; packages workload and traffic wait for those. This package
-// does not wait for what does not run, such as a stopped node, a scheduler without a manifest, or a DNS
-// without ready pods. The verdict on the workloads names those if the command has broken them.
+// The conditions come from the cluster's configuration, for the machines that run. A command that has run Survey
+// before its first change does not wait for those that were not met then. Waiting changes nothing:
+// ReleaseLeases and SpreadDNS are separate actions.
 package ready
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/kube/readiness"
-	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
-// patience covers an election that has to wait for its Lease to expire.
-const patience = 30 * time.Second
+// Kind names what a condition is about. It is part of stored formats and of JSON output.
+type Kind string
 
-// checker has the checks of a cluster whose API is up.
-type checker struct{ *cluster.Cluster }
+// The values of Kind.
+const (
+	KindMachine  Kind = "machine"
+	KindAPI      Kind = "api"
+	KindNode     Kind = "node"
+	KindKubelet  Kind = "kubelet"
+	KindLogs     Kind = "logs"
+	KindLeader   Kind = "leader"
+	KindDNS      Kind = "dns"
+	KindServices Kind = "services"
+	KindWorkload Kind = "workload"
+)
 
-// check returns an error that describes what is not ready.
-type check func(context.Context) error
-
-// Await waits until the cluster is ready. The error says what is not.
-func Await(ctx context.Context, opened *cluster.Cluster, step status.Step) error {
-	c := checker{opened}
-	return await(ctx, step, c.unlessFaulty(c.checkKubelets), c.checkLeaders, c.unlessFaulty(c.checkDNS), c.unlessFaulty(c.checkLogAccess))
+// Condition is something that is true of a ready cluster.
+type Condition struct {
+	Kind Kind
+	// Subject is the node or component, if there is one.
+	Subject string
+	// Check returns an error that says what is missing.
+	Check func(context.Context) error
+	// Limit is the timeout of one check, if it needs more than that of one request.
+	Limit time.Duration
 }
 
-// AwaitControlPlane is Await without DNS and logs, for a new cluster, which proves its DNS with a pod.
-func AwaitControlPlane(ctx context.Context, opened *cluster.Cluster, step status.Step) error {
-	c := checker{opened}
-	return await(ctx, step, c.checkKubelets, c.checkLeaders)
+// Problem is a condition that is not met.
+type Problem struct {
+	// Kind is "machine", "api", "node", "kubelet", "logs", "leader", "dns", "services" or "workload".
+	Kind Kind `json:"condition"`
+	// Subject is the node, component or workload. It is empty if the problem concerns the whole cluster.
+	Subject string `json:"subject,omitempty"`
+	// Reason says what is missing.
+	Reason string `json:"reason"`
+	// Hints lists what may help.
+	Hints []string `json:"hints,omitempty"`
 }
 
-// Warn reports the error of a wait, for a command that has done its work. It is silent if the command has ended.
-func Warn(ctx context.Context, opened *cluster.Cluster, err error) {
-	c := checker{opened}
-	if err != nil && ctx.Err() == nil {
-		c.Reporter.Note("warning: the cluster is not ready: %v", err)
+// Problems is a list of conditions that are not met.
+type Problems []Problem
+
+// Has reports whether there is a problem of a kind with the subject, or with the whole cluster.
+func (all Problems) Has(kind Kind, subject string) bool {
+	return slices.ContainsFunc(all, func(p Problem) bool { return p.Kind == kind && (p.Subject == subject || p.Subject == "") })
+}
+
+// String lists the first few reasons.
+func (all Problems) String() string {
+	const most = 3
+	reasons := xslices.Distinct(xslices.Map(all, func(p Problem) string { return p.Reason }))
+	if len(reasons) > most {
+		reasons = append(reasons[:most], fmt.Sprintf("and %d more", len(reasons)-most))
 	}
+	return strings.Join(reasons, "; ")
 }
 
-// await repeats each check until it has passed.
-func await(ctx context.Context, step status.Step, checks ...check) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-
-	for _, run := range checks {
-		if err := repeat(ctx, step, run); err != nil {
-			return err
+// Err returns an error with the reasons and hints that wraps cause, or nil if there is no problem.
+func (all Problems) Err(cause error) error {
+	if len(all) == 0 {
+		return nil
+	}
+	var hints []failure.Option
+	for _, p := range all {
+		for _, hint := range p.Hints {
+			hints = append(hints, failure.Hint("%s", hint))
 		}
 	}
-	return nil
+	return failure.With(fmt.Errorf("%w: %s", cause, all), hints...)
 }
 
-// repeat runs a check until it passes, and returns its last complaint otherwise.
-func repeat(ctx context.Context, step status.Step, run check) error {
-	return wait.Until(ctx, wait.Steady(2*apicall.PollEvery), func(ctx context.Context) error {
-		attempt, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
+// Check checks all conditions once, at the same time.
+func Check(ctx context.Context, conditions ...Condition) Problems {
+	results := xslices.ParallelMap(conditions, func(c Condition) error {
+		ctx, cancel := context.WithTimeout(ctx, cmp.Or(c.Limit, apicall.RequestTimeout))
 		defer cancel()
-		err := run(attempt)
-		if err != nil {
-			step.Detail(err.Error())
-		}
-		return err
+		return c.Check(ctx)
 	})
-}
 
-// readyNodes returns the Nodes that say that they are Ready, and whose machines run.
-func (c checker) readyNodes(ctx context.Context) ([]corev1.Node, error) {
-	list, err := c.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
-	if err != nil {
-		return nil, fmt.Errorf("listing nodes: %w", err)
-	}
-
-	var nodes []corev1.Node
-	for _, node := range list.Items {
-		machine, exists := c.machine(node.Name)
-		if exists && machine.IsRunning() && readiness.NodeSaysReady(&node) {
-			nodes = append(nodes, node)
+	var problems Problems
+	for i, err := range results {
+		if err != nil {
+			c := conditions[i]
+			problems = append(problems, Problem{Kind: c.Kind, Subject: c.Subject, Reason: err.Error(), Hints: failure.Hints(err)})
 		}
 	}
-	return nodes, nil
+	return problems
 }
 
-func (c checker) machine(name string) (cluster.Node, bool) {
-	for _, machine := range c.Machines {
-		if machine.Name == name {
-			return machine, true
+// Wait checks each condition until it has been met once, and returns those that are left when ctx ends. If ctx
+// has already timed out, it still checks them once.
+func Wait(ctx context.Context, step status.Step, conditions ...Condition) Problems {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return Check(context.WithoutCancel(ctx), conditions...)
+	}
+
+	var problems Problems
+	pace := wait.Doubling(apicall.PollEvery/2, 2*apicall.PollEvery)
+	for {
+		found := Check(ctx, conditions...)
+		if ctx.Err() != nil && problems != nil { // the deadline itself explains nothing
+			return xslices.Filter(problems, func(p Problem) bool { return found.Has(p.Kind, p.Subject) })
+		}
+		problems = found
+		conditions = xslices.Filter(conditions, problems.includes)
+		step.Detail(problems.String())
+		if len(problems) == 0 || ctx.Err() != nil || !pace.For(ctx) {
+			return problems
 		}
 	}
-	return cluster.Node{}, false
+}
+
+func (all Problems) includes(c Condition) bool { return all.Has(c.Kind, c.Subject) }
+
+// Await is Wait, for a step that fails unless all conditions are met.
+func Await(ctx context.Context, step status.Step, conditions ...Condition) error {
+	problems := Wait(ctx, step, conditions...)
+	return problems.Err(context.Cause(ctx))
+}
+
+// Steady returns a condition that is met once all of the given ones have been met for a period without a break.
+func Steady(kind Kind, period time.Duration, conditions ...Condition) Condition {
+	since := time.Now()
+	return Condition{Kind: kind, Check: func(ctx context.Context) error {
+		if problems := Check(ctx, conditions...); len(problems) > 0 {
+			since = time.Now()
+			return errors.New(problems.String())
+		}
+		if time.Since(since) < period {
+			return errors.New("the cluster has only just recovered")
+		}
+		return nil
+	}}
 }

@@ -13,7 +13,6 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -62,7 +61,7 @@ func read(ctx context.Context, client kubernetes.Interface) (*objects, error) {
 // checkTaints checks that the node controller has noticed the Ready nodes.
 func checkTaints(_ context.Context, now *objects) error {
 	for name, n := range now.readyNodes {
-		if why := apicall.NotReady(n); why != "" {
+		if why := readiness.NodeNotReady(n); why != "" {
 			return fmt.Errorf("%s: %s", name, why)
 		}
 	}

@@ -66,26 +66,6 @@ func PodState(pod *corev1.Pod) string {
 // delay, but long enough not to overload a server that has just started.
 const PollEvery = 100 * time.Millisecond
 
-// NotReady returns the reason why a node cannot accept pods yet, or "" if it can. Even a Ready node
-// cannot accept pods until the controller manager removes its not-ready taint.
-func NotReady(n *corev1.Node) string {
-	for _, cond := range n.Status.Conditions {
-		if cond.Type != corev1.NodeReady {
-			continue
-		}
-		if cond.Status != corev1.ConditionTrue {
-			return cond.Message
-		}
-		for _, taint := range n.Spec.Taints {
-			if taint.Key == corev1.TaintNodeNotReady || taint.Key == corev1.TaintNodeUnreachable {
-				return "Ready, but still has the taint " + taint.Key
-			}
-		}
-		return ""
-	}
-	return "no status yet"
-}
-
 // DeletedPollInterval is how often kluster checks that a cluster still exists while it polls the
 // API server. Without the check, a deleted cluster would look like an unresponsive server.
 const DeletedPollInterval = 2 * time.Second
@@ -138,22 +118,12 @@ func Fetch[T any](ctx context.Context, what string, get func(context.Context) (T
 	return value, err
 }
 
-// Until polls cond until it returns true or ctx is done. The optional callback check() runs every
-// DeletedPollInterval, and polling stops if that callback returns an error.
-func Until(ctx context.Context, cond func(context.Context) bool, check func(context.Context) error) error {
-	checked := time.Now()
+// Until polls cond until it returns true or ctx is done.
+func Until(ctx context.Context, cond func(context.Context) bool) error {
 	return wait.Poll(ctx, wait.Steady(2*PollEvery), func(ctx context.Context) (bool, error) {
 		bounded, cancel := context.WithTimeout(ctx, RequestTimeout)
 		defer cancel()
-		if cond(bounded) {
-			return true, nil
-		}
-
-		if check == nil || time.Since(checked) < DeletedPollInterval {
-			return false, nil
-		}
-		checked = time.Now()
-		return false, check(ctx)
+		return cond(bounded), nil
 	})
 }
 

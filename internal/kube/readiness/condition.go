@@ -15,10 +15,3 @@ func PodHas(pod *corev1.Pod, kind corev1.PodConditionType) bool {
 		return c.Type == kind && c.Status == corev1.ConditionTrue
 	})
 }
-
-// NodeSaysReady reports whether a node's Ready condition is true. It ignores the node's taints.
-func NodeSaysReady(node *corev1.Node) bool {
-	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
-	})
-}

@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -84,7 +85,7 @@ func nonAddonNetwork(ctx context.Context, cni string, client kubernetes.Interfac
 	if err != nil {
 		return "", err
 	}
-	if slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return apicall.NotReady(&n) == "" }) {
+	if slices.ContainsFunc(nodes.Items, func(n corev1.Node) bool { return readiness.NodeNotReady(&n) == "" }) {
 		return "a manually installed pod network", nil // nodes become Ready only with a pod network
 	}
 	return "", nil

@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -71,7 +72,7 @@ func waitSimulated(ctx context.Context, client kubernetes.Interface, count int, 
 		err := apicall.Persist(ctx, "listing simulated nodes", func(ctx context.Context) error {
 			list, err := client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.SimulatedNodes, ResourceVersion: "0"})
 			if err == nil {
-				ready = len(slices.DeleteFunc(list.Items, func(n corev1.Node) bool { return apicall.NotReady(&n) != "" }))
+				ready = len(slices.DeleteFunc(list.Items, func(n corev1.Node) bool { return readiness.NodeNotReady(&n) != "" }))
 			}
 			return err
 		})

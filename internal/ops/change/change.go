@@ -10,6 +10,8 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clusterstate"
 	"github.com/kluster-project/kluster/internal/cluster/etcdmembers"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/provider"
@@ -43,8 +45,12 @@ type Change struct {
 	Workloads *workload.Check
 	// Disturbed is true once the command may have stopped pods, which the nodes' history must not blame.
 	Disturbed bool
+	// IsBystander is true if the command waits for nodes that it has not booted, so it cannot have broken the cluster.
+	IsBystander bool
 
-	hasBegun bool
+	// before is what was not ready before the change, and excluded has the nodes that nothing waits for.
+	before, excluded ready.Problems
+	hasBegun         bool
 	// unconfirmed is what the verdict of a swap or an upgrade leaves for the next one.
 	unconfirmed *workload.Baseline
 	record      record
@@ -73,14 +79,14 @@ func open(ctx context.Context, env *cluster.Env, opt Options) (*Change, error) {
 }
 
 // Run calls do with the locked cluster. The context of do is canceled if the lock is lost. If the command
-// disturbs nodes, do must call Begin or Skip. A broken workload is in the verdict, and is not an error.
-func Run(ctx context.Context, env *cluster.Env, opt Options, do func(context.Context, *Change) error) (*workload.Verdict, error) {
+// disturbs nodes, do must call Begin or Skip. What the change has broken is in the outcome, and is not an error.
+func Run(ctx context.Context, env *cluster.Env, opt Options, do func(context.Context, *Change) error) (outcome.Outcome, error) {
 	c, err := Open(ctx, env, opt)
 	if err != nil {
-		return nil, err
+		return outcome.Outcome{}, err
 	}
 	if err := c.prepare(ctx); err != nil {
-		return nil, err
+		return outcome.Outcome{}, err
 	}
 
 	ctx, unlock, err := clusterlock.Acquire(ctx, env, opt.Kind, opt.Cluster, c.Machines)
@@ -89,7 +95,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options, do func(context.Con
 		// Existing nodes do not need the lock's image, and stopping them frees space.
 		env.Reporter.Note("continuing without a lock: %v", err)
 	} else if err != nil {
-		return nil, err
+		return outcome.Outcome{}, err
 	}
 
 	if opt.Kind.Recovers == changespec.First {
@@ -98,7 +104,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options, do func(context.Con
 		err = c.Refresh(ctx) // another command may have just ended
 	}
 	if err != nil {
-		return nil, err
+		return outcome.Outcome{}, err
 	}
 
 	err = do(ctx, c)

@@ -4,9 +4,9 @@
 //
 // change.Run checks the cluster's state, and calls the command's Prepare hook, so that an image build does
 // not hold the lock. It then takes the lock, recovers from an unfinished command and calls the command.
-// Before its first change, the command calls Begin, which checks etcd's quorum, runs --check and measures the
-// workloads; Run fails a command that does not. Run then notes the disruption in the nodes' history, waits
-// for the workloads and their Services, and gives the verdict.
+// Before its first change, the command calls Begin, which checks etcd's quorum, runs --check and finds out
+// what works; Run fails a command that does not. Run then notes the disruption in the nodes' history, waits
+// for the workloads and for the conditions of package ready, and returns the outcome.
 //
 // Swaps, upgrades and removals call change.Roll. For each node, it checks the PodDisruptionBudgets, cordons
 // the node, checks etcd's quorum again while it drains the node, takes it out of the load balancer, runs the

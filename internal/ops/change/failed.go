@@ -71,6 +71,7 @@ func (c *Change) checkFailed() error {
 			return n.failedError(c.Name)
 		default:
 			c.warnOfFailure(n)
+			c.Exclude(n.Name, fmt.Errorf("node %s is out of service", n.Name))
 		}
 	}
 	return nil

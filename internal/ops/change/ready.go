@@ -1,35 +1,120 @@
 package change
 
 import (
-	"cmp"
 	"context"
+	"slices"
+	"time"
 
+	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
-	"github.com/kluster-project/kluster/internal/cluster/traffic"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
+	"github.com/kluster-project/kluster/internal/ops/workload"
+	"github.com/kluster-project/kluster/internal/spec/changespec"
 )
 
-// awaitReady ends a command that has booted or changed nodes. In the middle, awaitPods waits for the pods and
-// their Services, which need the leaders. The work is done, so what is not ready causes only a warning.
-func (c *Change) awaitReady(ctx context.Context, awaitPods func()) {
-	if err := steps.InOrder(ctx, c.Refresh, c.Connect); err != nil {
-		ready.Warn(ctx, c.Cluster, err)
-		awaitPods()
+// This file finds what is not ready before a change, and waits for the rest afterwards.
+
+// Survey finds what is not ready, so that the command neither waits for that nor fails because of it. Begin calls it.
+func (c *Change) Survey(ctx context.Context) {
+	if !c.CanServeAPI() || c.Connect(ctx) != nil {
+		c.before = ready.Problems{{Kind: ready.KindAPI, Reason: "the API is down"}}
 		return
 	}
-
-	ready.ReleaseLeases(ctx, c.Cluster, ready.Elected...)
-	if c.Kind.MovesPods() {
-		ready.Warn(ctx, c.Cluster, ready.SpreadDNS(ctx, c.Cluster, status.Discard))
-	}
-	awaitPods()
-	ready.Warn(ctx, c.Cluster, ready.Await(ctx, c.Cluster, status.Discard))
+	c.before = ready.Survey(ctx, c.conditions(time.Time{})...)
 }
 
-// AwaitReady ends a command that has changed nodes, and gives no verdict on the workloads.
-func (c *Change) AwaitReady(ctx context.Context, step status.Step) error {
-	var err error
-	c.awaitReady(ctx, func() { err = traffic.AwaitOrWarn(ctx, c.Cluster, step) })
-	return cmp.Or(err, context.Cause(ctx))
+// WasUnready reports whether a node was not Ready before the change.
+func (c *Change) WasUnready(node string) bool { return c.before.Has(ready.KindNode, node) }
+
+// Exclude names a node that an earlier command has left unusable. The command does not wait for it.
+func (c *Change) Exclude(node string, why error) {
+	if !c.excluded.Has(ready.KindMachine, node) {
+		c.excluded = append(c.excluded, ready.Problem{Kind: ready.KindMachine, Subject: node, Reason: why.Error(), Hints: failure.Hints(why)})
+	}
+}
+
+func (c *Change) conditions(since time.Time) []ready.Condition {
+	nodes := slices.DeleteFunc(c.RunningNodes(), func(n cluster.Node) bool { return c.excluded.Has(ready.KindMachine, n.Name) })
+	return ready.Conditions(c.Cluster, nodes, since)
+}
+
+// unusableMachines returns the excluded nodes, and the machines that do not run.
+func (c *Change) unusableMachines() ready.Problems {
+	for _, n := range c.Machines {
+		if !n.IsRunning() {
+			c.Exclude(n.Name, cluster.RequireRunning(n))
+		}
+	}
+	return c.excluded
+}
+
+// AwaitWorkloads waits for the workloads between two nodes of a change.
+func (c *Change) AwaitWorkloads(ctx context.Context) *workload.Verdict {
+	return c.Workloads.Await(ctx, c.Timeout, c.before)
+}
+
+// settle waits for the workloads and the cluster after a change.
+func (c *Change) settle(ctx context.Context) (outcome.Outcome, error) {
+	var since time.Time
+	if c.Disturbed {
+		since = time.Now()
+	}
+	if err := c.Refresh(ctx); err != nil {
+		return outcome.Outcome{}, err
+	}
+	o := outcome.Outcome{AlreadyBroken: c.unusableMachines()}
+	if c.Workloads == nil && c.Kind.Nodes != changespec.Adds {
+		return o, nil
+	}
+	if err := c.Connect(ctx); err != nil {
+		return o, err
+	}
+	if c.before.Has(ready.KindAPI, "") {
+		if down := ready.Survey(ctx, ready.API(c.Cluster)); len(down) > 0 {
+			o.AlreadyBroken = append(down, o.AlreadyBroken...)
+			return o, wait.Interruption(ctx)
+		}
+	}
+
+	if c.Kind.MovesPods() {
+		if err := ready.SpreadDNS(ctx, c.Cluster, status.Discard); err != nil && ctx.Err() == nil {
+			c.Reporter.Note("warning: %v", err)
+		}
+	}
+	limited, cancel := context.WithTimeout(ctx, c.Timeout+c.Watch)
+	defer cancel()
+	if c.Workloads != nil {
+		if !c.Workloads.HasBaseline() && !c.Kind.Trial { // the command has repaired the API
+			c.BeginAfter(ctx, nil)
+		}
+		o.Verdict = c.AwaitWorkloads(ctx)
+		o.AlreadyBroken = append(o.AlreadyBroken, o.Verdict.AlreadyBroken()...)
+	}
+	if err := wait.Interruption(ctx); err != nil {
+		return o, err
+	}
+	c.awaitConditions(limited, since, &o)
+	return o, wait.Interruption(ctx)
+}
+
+func (c *Change) awaitConditions(ctx context.Context, since time.Time, o *outcome.Outcome) {
+	if c.IsBystander || o.Verdict != nil && !o.Verdict.Ready {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, ready.SettleTime)
+		defer cancel()
+	}
+
+	step := c.Reporter.Step("Waiting for the cluster", 0)
+	caused, remaining := ready.WaitExcept(ctx, step, c.before, c.conditions(since)...)
+	step.End(caused.Err(outcome.ErrNotReady))
+
+	if c.IsBystander {
+		remaining = append(remaining, caused...)
+	} else {
+		o.NotReady = caused
+	}
+	o.AlreadyBroken = append(remaining, o.AlreadyBroken...)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/nodeupgrade"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -21,6 +22,8 @@ type record struct {
 	// Command is the name of a changespec.Kind until its verdict, "stop" until the next start, or "".
 	Command  string   `json:"command,omitempty"`
 	Baseline baseline `json:"baseline,omitzero"`
+	// NotReady is what was not ready before the command.
+	NotReady ready.Problems `json:"notReady,omitempty"`
 	// Nodes also has the unfinished nodes of earlier commands, if they could not be recovered.
 	Nodes []*NodeChange `json:"nodes,omitempty"`
 }
@@ -123,6 +126,7 @@ func (c *Change) SaveRecord(ctx context.Context) error {
 	c.ownsRecord = true
 	c.record.Command = c.Kind.Name
 	c.record.Baseline = c.currentBaseline()
+	c.record.NotReady = c.before
 
 	err := c.writeRecord(ctx)
 	if err != nil && !c.Kind.Trial {

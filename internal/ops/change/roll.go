@@ -9,6 +9,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -77,6 +78,7 @@ func Roll[T any](ctx context.Context, c *Change, turns []Turn[T]) ([]time.Durati
 		if t.Skip == "" {
 			turns[i].Change = c.addToRecord(t.Drain, t.Change)
 			t.Drain.WarnOfEmptyDirs(ctx)
+			c.discardBarePods(t.Drain.Node)
 		}
 	}
 
@@ -90,6 +92,15 @@ func Roll[T any](ctx context.Context, c *Change, turns []Turn[T]) ([]time.Durati
 		c.Workloads.Changed(t.Drain.Node.Name)
 	}
 	return took, nil
+}
+
+// discardBarePods gives up the pods without a controller that --force deletes, or whose node is down already.
+func (c *Change) discardBarePods(n cluster.Node) {
+	if c.Force || !n.IsRunning() {
+		c.Workloads.Discard(func(pod *corev1.Pod) bool {
+			return pod.Spec.NodeName == n.Name && drain.Evicts(pod) && metav1.GetControllerOf(pod) == nil
+		})
+	}
 }
 
 // addToRecord lists a node's turn. The record is written when the first turn begins.

@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -126,12 +127,12 @@ func FreeSockets(ctx context.Context, n cluster.Node) {
 
 // AwaitRuntime waits until a node whose kubelet was started is Ready and reports the given runtime.
 func AwaitRuntime(ctx context.Context, n *drain.Drain, runtime cri.Runtime, started time.Time, step status.Step) error {
-	return n.Await(ctx, step, started, func(info corev1.NodeSystemInfo) string {
+	return n.Await(ctx, step, ready.Expectation{Started: started, Differs: func(info corev1.NodeSystemInfo) string {
 		if now, ok := cri.Reported(info.ContainerRuntimeVersion); !ok || now.Name != runtime.Name {
 			return "the node reports runtime " + info.ContainerRuntimeVersion
 		}
 		return ""
-	})
+	}})
 }
 
 // LabelRuntime labels a Node with the OCI runtimes that its container runtime supports, and creates a

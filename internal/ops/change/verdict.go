@@ -1,14 +1,18 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/evidence/nodehistory"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/ops/usercheck"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
@@ -16,20 +20,22 @@ import (
 
 // This file has what comes before a command's first change, and after its last.
 
-// Begin checks that etcd's quorum allows the command to act on the named nodes, runs the user's check and
-// measures the workloads. Call it before the first change.
+// Begin checks that etcd's quorum allows the command to act on the named nodes, runs the user's check, and
+// finds out what works. Call it before the first change.
 func (c *Change) Begin(ctx context.Context, nodes ...string) error {
 	if err := c.CheckQuorum(ctx, nodes...); err != nil {
 		return err
 	}
 	c.hasBegun = true
 
-	mayLackAPI := c.Kind.Recovers != changespec.First && !c.isAllRunning()
 	switch {
-	case c.Kind.Verdict == changespec.NoVerdict, mayLackAPI:
+	case c.Kind.Nodes == changespec.Stops && (c.Kind.Verdict == changespec.NoVerdict || !c.isAllRunning()):
 		return nil
 	case c.Kind.Verdict == changespec.StoresBaseline:
 		return c.storeBaseline(ctx)
+	case c.Kind.Verdict == changespec.NoVerdict, c.Kind.Recovers != changespec.First && !c.isAllRunning():
+		c.Survey(ctx)
+		return context.Cause(ctx)
 	}
 
 	inherited, err := c.inherit(ctx)
@@ -39,9 +45,19 @@ func (c *Change) Begin(ctx context.Context, nodes ...string) error {
 	if err := c.checkBefore(ctx, inherited); err != nil {
 		return err
 	}
-	c.Workloads = workload.Begin(ctx, c.Cluster, c.workloadOptions(inherited))
+	c.measure(ctx, inherited)
 	c.began = time.Now()
 	return context.Cause(ctx)
+}
+
+// measure surveys the cluster while it measures the workloads.
+func (c *Change) measure(ctx context.Context, inherited baseline) {
+	var survey sync.WaitGroup
+	defer survey.Wait()
+	if c.Connect(ctx) == nil { // otherwise the verdict has the error
+		survey.Go(func() { c.Survey(ctx) })
+	}
+	c.Workloads = workload.Begin(ctx, c.Cluster, c.workloadOptions(inherited))
 }
 
 // Skip takes the place of Begin if the command finds nothing to change.
@@ -81,7 +97,7 @@ func (c *Change) storeBaseline(ctx context.Context) error {
 		return c.checkFailed()
 	}
 
-	c.Workloads = workload.Begin(ctx, c.Cluster, c.workloadOptions(baseline{}))
+	c.measure(ctx, baseline{})
 	if len(c.Workloads.Baseline().Workloads) == 0 { // the API is down, perhaps from an earlier stop
 		return context.Cause(ctx)
 	}
@@ -93,6 +109,9 @@ func (c *Change) storeBaseline(ctx context.Context) error {
 func (c *Change) BeginAfter(ctx context.Context, since map[string]time.Time) {
 	endsStop := c.record.Command == changespec.Stop.Name && c.isAllRunning()
 	c.ownsRecord = c.ownsRecord || endsStop
+	if c.record.Command == changespec.Stop.Name {
+		c.before = slices.Concat(c.before, c.record.NotReady)
+	}
 
 	switch {
 	case c.Workloads != nil && len(c.Workloads.Before().Workloads()) > 0:
@@ -104,46 +123,42 @@ func (c *Change) BeginAfter(ctx context.Context, since map[string]time.Time) {
 }
 
 func (c *Change) workloadOptions(inherited baseline) workload.Options {
-	return workload.Options{Trial: c.Kind.Trial, Watch: c.Watch, Inherited: inherited.Baseline}
+	return workload.Options{Trial: c.Kind.Trial, Watch: c.Watch, Inherited: inherited.Baseline, Removing: c.Removing}
 }
 
-// end takes the command's result, and returns it with the verdict.
-func (c *Change) end(ctx context.Context, result error) (*workload.Verdict, error) {
+// end takes the command's result, and returns it with the outcome.
+func (c *Change) end(ctx context.Context, result error) (outcome.Outcome, error) {
 	if c.Kind.Drains { // what crashes from now on does so on nodes that are ready
 		c.noteDisturbance(ctx)
 	} else {
 		defer c.noteDisturbance(ctx)
 	}
-	if c.Workloads == nil || c.Kind.Verdict == changespec.StoresBaseline {
-		return nil, result
+	if c.Kind.Verdict != changespec.GivesVerdict && c.Kind.Nodes != changespec.Adds {
+		return outcome.Outcome{}, result
 	}
 
-	verdict, err := c.judge(ctx, result)
-	if !errors.Is(context.Cause(ctx), clusterlock.ErrLockLost) { // the record may be another command's
+	o, err := c.judge(ctx, result)
+	isOwn := c.Workloads != nil && !errors.Is(context.Cause(ctx), clusterlock.ErrLockLost)
+	if isOwn { // otherwise the record may be another command's
 		if err := c.closeRecord(ctx); err != nil {
 			c.Reporter.Note("warning: cannot record the end of the change: %v", err)
 		}
 	}
-	if c.Kind.Verdict == changespec.ReturnsVerdict || err != nil {
-		return verdict, err
-	}
-
-	if errors.Is(ctx.Err(), context.Canceled) {
-		return nil, context.Cause(ctx)
-	}
-	verdict.Report(c.Reporter)
-	return verdict, nil
+	return o, err
 }
 
-// judge gives no verdict if the change has failed for another reason than a broken workload.
-func (c *Change) judge(ctx context.Context, result error) (*workload.Verdict, error) {
+// judge has no outcome if the change has failed for another reason than a broken workload.
+func (c *Change) judge(ctx context.Context, result error) (outcome.Outcome, error) {
 	if result != nil && !errors.Is(result, drain.ErrReplicasDown) {
-		return nil, result
+		return outcome.Outcome{}, result
 	}
 
 	steps.Announce(ctx, "verdict")
-	var verdict *workload.Verdict
-	c.awaitReady(ctx, func() { verdict = c.Workloads.Await(ctx, c.Timeout) })
+	o, err := c.settle(ctx)
+	verdict := o.Verdict
+	if err != nil || verdict == nil {
+		return o, cmp.Or(result, err)
+	}
 	if c.Kind.Trial && verdict.All != nil {
 		c.unconfirmed = new(c.Workloads.Unconfirmed(verdict))
 	}
@@ -151,12 +166,11 @@ func (c *Change) judge(ctx context.Context, result error) (*workload.Verdict, er
 		c.Amend(ctx, verdict)
 	}
 	if result != nil || c.Check == "" {
-		return verdict, result
+		return o, result
 	}
 
-	var err error
 	verdict.Check, err = usercheck.After(ctx, c.Env, c.Name, c.Check, c.began, verdict.Broken)
-	return verdict, err
+	return o, err
 }
 
 func (c *Change) noteDisturbance(ctx context.Context) {

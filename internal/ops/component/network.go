@@ -11,6 +11,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/ownership"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -35,7 +36,7 @@ func (j *job) tryNetwork(ctx context.Context, c component) (err error) {
 func (j *job) tryPlugins(ctx context.Context) error {
 	bounded, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
 	defer cancel()
-	if n, err := j.client.CoreV1().Nodes().Get(bounded, j.Name, metav1.GetOptions{}); err != nil || apicall.NotReady(n) != "" {
+	if n, err := j.client.CoreV1().Nodes().Get(bounded, j.Name, metav1.GetOptions{}); err != nil || readiness.NodeNotReady(n) != "" {
 		return context.Cause(ctx)
 	}
 
@@ -57,7 +58,7 @@ func (j *job) tryPlugins(ctx context.Context) error {
 		}
 		now, err := pods.Get(ctx, pod.Name, metav1.GetOptions{})
 		return failed != nil || err == nil && now.Status.PodIP != ""
-	}, nil)
+	})
 	if err = cmp.Or(failed, err); err != nil {
 		return fmt.Errorf("a test pod did not start: %w", err)
 	}
@@ -79,7 +80,7 @@ func (j *job) tryProxy(ctx context.Context) error {
 	connect := fmt.Sprintf("</dev/tcp/%s/%d", service.Spec.ClusterIP, nodespec.APIServerPort)
 	err = apicall.Until(ctx, func(ctx context.Context) bool {
 		return j.Run(ctx, "timeout", "0.5", "bash", "-c", connect) == nil
-	}, nil)
+	})
 	if err != nil {
 		return fmt.Errorf("it does not forward to a new Service: %w", err)
 	}

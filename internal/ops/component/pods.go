@@ -131,7 +131,7 @@ func awaitProxy(ctx context.Context, client kubernetes.Interface, node string) e
 			return false
 		}
 		return pod.DeletionTimestamp == nil && pod.Status.Phase == corev1.PodRunning
-	}, nil)
+	})
 	if err != nil {
 		return fmt.Errorf("waiting for the patched kube-proxy pod: %w", err)
 	}

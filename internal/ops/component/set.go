@@ -13,8 +13,10 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/logs"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -45,6 +47,12 @@ type Replaced struct {
 // the kube-proxy DaemonSet.
 func (r Replaced) InAPI() bool { return r.Name == kubeProxy || r.Handler != "" }
 
+// Result is the result of Set, Add and Reset.
+type Result struct {
+	Done []Replaced
+	outcome.Outcome
+}
+
 // List returns the user-supplied binaries installed in a cluster's nodes, including stopped nodes.
 func List(ctx context.Context, env *cluster.Env, name string) ([]Replaced, error) {
 	c, err := cluster.Open(ctx, env, name)
@@ -71,7 +79,7 @@ func ListIn(ctx context.Context, machines []cluster.Node) ([]Replaced, error) {
 
 // Set replaces components with the user's binaries, one node at a time. If a node does not become
 // healthy, Set rolls it back and stops. It returns the completed replacements even on error.
-func Set(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries) ([]Replaced, error) {
+func Set(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries) (Result, error) {
 	return install(ctx, env, opt, binaries, func(b *Binary, nodes []*node) (component, error) {
 		for _, n := range nodes {
 			if r, ok := n.replacement(b.Name); ok {
@@ -85,7 +93,7 @@ func Set(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries) 
 
 // Add is like Set, but installs new OCI runtimes or containerd shims. It also registers a runtime
 // handler and creates a RuntimeClass for each.
-func Add(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries) ([]Replaced, error) {
+func Add(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries) (Result, error) {
 	return install(ctx, env, opt, binaries, func(b *Binary, _ []*node) (component, error) {
 		c := component{name: b.Name, kind: runtime, handler: nodespec.HandlerOCI}
 		if strings.HasPrefix(filepath.Base(b.Path), "containerd-shim-") {
@@ -95,7 +103,7 @@ func Add(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries) 
 	})
 }
 
-func install(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries, find func(*Binary, []*node) (component, error)) ([]Replaced, error) {
+func install(ctx context.Context, env *cluster.Env, opt Options, binaries Binaries, find func(*Binary, []*node) (component, error)) (Result, error) {
 	return run(ctx, env, opt, func(jobs []*job) error {
 		nodes := xslices.Map(jobs, func(j *job) *node { return j.node })
 		for _, b := range binaries {
@@ -134,7 +142,7 @@ func assign(jobs []*job, it item, strict bool) error {
 
 // Reset undoes Set and Add for the named components (default: all). It returns the user-supplied
 // binaries that it removed.
-func Reset(ctx context.Context, env *cluster.Env, opt Options, names []string) ([]Replaced, error) {
+func Reset(ctx context.Context, env *cluster.Env, opt Options, names []string) (Result, error) {
 	return run(ctx, env, opt, func(jobs []*job) error {
 		var added []string
 		for _, j := range jobs {
@@ -159,21 +167,21 @@ func Reset(ctx context.Context, env *cluster.Env, opt Options, names []string) (
 
 // run locks the cluster and updates one node at a time. The plan callback chooses the components to
 // change on each node.
-func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) error) (done []Replaced, err error) {
+func run(ctx context.Context, env *cluster.Env, opt Options, plan func([]*job) error) (result Result, err error) {
 	opt.Timeout = cmp.Or(opt.Timeout, DefaultTimeout)
 	how := change.Options{Kind: changespec.Component, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout}
-	_, err = change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) error {
+	result.Outcome, err = change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) error {
 		jobs, err := planJobs(ctx, c, opt, plan)
 		if err != nil {
 			return fmt.Errorf("%w; nothing was changed", err)
 		}
-		done, err = runJobs(ctx, c, jobs)
+		result.Done, err = runJobs(ctx, c, jobs)
 		return err
 	})
 	if len(failure.Outputs(err)) > 0 { // a component's log; the API is back only after the rollback
 		err = logs.HideSecrets(ctx, env, opt.Cluster, err)
 	}
-	return done, err
+	return result, err
 }
 
 func runJobs(ctx context.Context, c *change.Change, jobs []*job) (done []Replaced, err error) {
@@ -184,9 +192,11 @@ func runJobs(ctx context.Context, c *change.Change, jobs []*job) (done []Replace
 		defer func() { err = errors.Join(err, syncAPI(ctx, c)) }()
 	}
 	for _, j := range jobs {
+		began := time.Now()
 		if err := j.run(ctx); err != nil {
 			return done, fmt.Errorf("node %s: %w", j.Name, err)
 		}
+		ready.ReleaseLeases(ctx, c.Cluster, j.Node, began, xslices.Map(j.running(), func(it item) string { return it.name })...)
 		done = append(done, xslices.Map(j.items, j.result)...)
 	}
 	return done, nil

@@ -4,19 +4,17 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/trace"
-	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -55,15 +53,8 @@ func waitAPI(ctx context.Context, b *provision.Rendered, server string) error {
 		Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}},
 	}
 	defer client.CloseIdleConnections()
-	last := errors.New("not checked yet")
-	err := wait.Poll(ctx, wait.EveryExpensive(apicall.PollEvery), func(ctx context.Context) (bool, error) {
-		last = b.Readyz(ctx, client, server)
-		return last == nil, nil
-	})
-	if err != nil {
-		return fmt.Errorf("waiting for the API (%w): %w", last, err)
-	}
-	return nil
+	check := func(ctx context.Context) error { return b.Readyz(ctx, client, server) }
+	return ready.Await(ctx, status.Discard, ready.Condition{Kind: ready.KindAPI, Check: check})
 }
 
 func waitBooted(ctx context.Context, b *provision.Batch, role nodespec.Role) error {

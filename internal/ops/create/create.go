@@ -12,6 +12,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/store/snapshotfmt"
@@ -34,6 +35,9 @@ type Options struct {
 	// KeepReady skips the rollback if the cluster is already ready when a later step fails or is
 	// interrupted, such as installing add-ons or applying the configuration's "prepare" section.
 	KeepReady bool
+	// KeepUnready returns a cluster that is not ready, or has lost workloads of its snapshot, with that outcome.
+	// Otherwise that is a failure.
+	KeepUnready bool
 	// PrepareWait, if set, replaces Wait as the limit for the "prepare" section.
 	PrepareWait time.Duration
 	// OnInstallFailure, if set, is called before the rollback if the cluster is ready but its add-ons
@@ -50,19 +54,26 @@ type Options struct {
 	NewCA bool
 }
 
+// Created is the result of Run.
+type Created struct {
+	*cluster.Summary
+	outcome.Outcome
+}
+
 // creation is one attempt to create a cluster. Only the goroutine that calls Run changes it.
 type creation struct {
-	batch *provision.Batch
-	opt   Options
-	undo  undo
+	batch   *provision.Batch
+	opt     Options
+	undo    undo
+	outcome outcome.Outcome
 }
 
 // Run creates a cluster and waits until it is ready and its add-ons are installed. On failure it
 // removes everything it created, unless Options.Retain or Options.KeepReady applies.
-func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, error) {
+func Run(ctx context.Context, env *cluster.Env, opt Options) (Created, error) {
 	self, err := clusterlock.ThisProcess()
 	if err != nil {
-		return nil, err
+		return Created{}, err
 	}
 	// Lock the cache so that a concurrent prune cannot remove the node image. Ignore errors: if the
 	// cache cannot be locked, it cannot be pruned either.
@@ -88,9 +99,9 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*cluster.Summary, 
 	err = errors.Join(err, c.undo.closeAll())
 	trace.FromContext(ctx).Finish() // keep log collection and rollback out of the trace
 	if err != nil {
-		return nil, c.fail(ctx, err)
+		return Created{}, c.fail(ctx, err)
 	}
-	return summary, nil
+	return Created{summary, c.outcome}, nil
 }
 
 // create is the whole of a create, in order. Downloads and other slow work start in the background
@@ -160,6 +171,9 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 		return nil, err
 	}
 	if err := c.awaitWorkloads(limited, plan, api.Cluster); err != nil {
+		return nil, err
+	}
+	if err := c.outcome.Err("the nodes have started", nil); err != nil && !c.opt.KeepUnready {
 		return nil, err
 	}
 	if err := c.restorePorts(ctx); err != nil {

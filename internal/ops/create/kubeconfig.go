@@ -29,9 +29,7 @@ func (c *creation) publish(ctx context.Context, site *site, api endpoint) error 
 	if err != nil || !c.opt.KeepReady {
 		return err
 	}
-	if c.opt.From != nil {
-		c.undo.keep = keepRestored
-	}
+
 	if len(b.Cfg.Addons) == 0 {
 		return nil
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/trace"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/ownership"
 )
@@ -99,7 +100,12 @@ func (p dnsProbe) waitServing(ctx context.Context, step status.Step) error {
 
 func (p dnsProbe) waitProbe(ctx context.Context, step status.Step) error {
 	defer trace.Start(ctx, trace.Act, "API", "wait for the pod that proves DNS").End()
-	var last string
+	return ready.Await(ctx, step, ready.Condition{Kind: ready.KindDNS, Check: p.checkProbe})
+}
+
+// checkProbe watches the probe pod until it has resolved the name.
+func (p dnsProbe) checkProbe(ctx context.Context) error {
+	last := "missing"
 	which := metav1.ListOptions{FieldSelector: "metadata.name=" + probeName}
 	err := apicall.FollowPods(ctx, p.api.Client, probeNamespace, which, func(pods map[string]*corev1.Pod) (bool, error) {
 		pod := pods[probeNamespace+"/"+probeName]
@@ -107,17 +113,10 @@ func (p dnsProbe) waitProbe(ctx context.Context, step status.Step) error {
 			return false, nil
 		}
 		last = apicall.PodState(pod)
-		step.Detail("DNS probe pod: " + last)
-		switch pod.Status.Phase {
-		case corev1.PodSucceeded:
-			return true, nil
-		case corev1.PodRunning:
-			return p.probeResolved(ctx), nil
-		}
-		return false, nil
+		return pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodRunning && p.probeResolved(ctx), nil
 	})
 	if err != nil {
-		return fmt.Errorf("waiting for a pod to resolve kubernetes.default (pod is %s): %w", last, err)
+		return fmt.Errorf("no pod has resolved kubernetes.default yet (pod is %s)", last)
 	}
 	return nil
 }

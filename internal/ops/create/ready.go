@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
@@ -20,13 +21,15 @@ import (
 // waitReady waits until the cluster is usable.
 func waitReady(ctx context.Context, b *provision.Rendered, opt Options, probe dnsProbe, step status.Step) error {
 	defer probe.dnsRuns()
-	if opt.ReadyLimit > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, opt.ReadyLimit, errStoppedWaiting)
-		defer cancel()
+	ctx, cancel := opt.withReadyLimit(ctx)
+	defer cancel()
+
+	nodes := b.Registered(probe.api)
+	if reachesServices(b.Cfg) {
+		nodes = b.Ready(probe.api)
 	}
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return b.WaitNodes(groupCtx, probe.api, step, reachesServices(b.Cfg)) })
+	group.Go(func() error { return ready.Await(groupCtx, step, nodes) })
 	group.Go(func() error { // fail fast if a worker does not boot
 		return waitBooted(groupCtx, b.Batch, nodespec.RoleWorker)
 	})
@@ -50,13 +53,19 @@ func waitReady(ctx context.Context, b *provision.Rendered, opt Options, probe dn
 	return err
 }
 
-// readyWait is one of the waits of package ready.
-type readyWait func(context.Context, *cluster.Cluster, status.Step) error
+// awaitConditions adds what is not ready at the timeout to the outcome.
+func (c *creation) awaitConditions(ctx context.Context, step status.Step, conditions []ready.Condition) error {
+	limited, cancel := c.opt.withReadyLimit(ctx)
+	defer cancel()
+	c.outcome.NotReady = ready.Wait(limited, step, conditions...)
+	return wait.Interruption(ctx)
+}
 
-// awaitReady only warns of what is not ready, because the user's configuration may be the reason.
-func awaitReady(ctx context.Context, api *cluster.Cluster, step status.Step, wait readyWait) error {
-	ready.Warn(ctx, api, wait(ctx, api, step))
-	return context.Cause(ctx)
+func (o Options) withReadyLimit(ctx context.Context) (context.Context, context.CancelFunc) {
+	if o.ReadyLimit == 0 {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeoutCause(ctx, o.ReadyLimit, errStoppedWaiting)
 }
 
 // errStoppedWaiting is the cancellation cause when Options.ReadyLimit expires.

@@ -158,10 +158,8 @@ func (c *creation) awaitWorkloads(ctx context.Context, plan *blueprint, api *clu
 	}
 	return c.do(ctx, "workloads", "Waiting for pods", func(ctx context.Context, step status.Step) error {
 		saved := workload.Saved{Pods: plan.saved.move.Ready, At: plan.from.Content.Created}
-		if err := workload.AwaitRestored(ctx, api, saved, step); err != nil {
-			return err
-		}
-		return awaitReady(ctx, api, step, ready.Await)
+		c.outcome.Verdict = workload.AwaitRestored(ctx, api, saved, step)
+		return c.awaitConditions(ctx, step, ready.Conditions(api, api.Nodes(), c.batch.Began))
 	})
 }
 

@@ -37,7 +37,6 @@ type keep int
 
 const (
 	keepNothing keep = iota
-	keepRestored
 	keepWithoutAddons
 	keepUnprepared
 	keepComplete
@@ -86,8 +85,6 @@ func (c *creation) fail(ctx context.Context, err error) error {
 		return unprepared(b.Cfg, err)
 	case c.undo.keep == keepWithoutAddons:
 		return withoutAddons(b.Cfg, err)
-	case c.undo.keep == keepRestored && !interrupted:
-		return fmt.Errorf("cluster %q was restored and kept, but some of its pods did not recover: %w", b.Cfg.Name, err)
 	case !interrupted && c.undo.installing && c.opt.OnInstallFailure != nil:
 		c.opt.OnInstallFailure(ctx, err)
 	case !interrupted:

@@ -3,6 +3,7 @@ package create
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
@@ -69,7 +70,10 @@ func (c *creation) startCluster(ctx context.Context, plan *blueprint, network *a
 			return err
 		}
 		return c.do(ctx, "kubelets and leaders", "", func(ctx context.Context, step status.Step) error {
-			return awaitReady(ctx, api.Cluster, step, ready.AwaitControlPlane)
+			if plan.from != nil { // awaitWorkloads waits for them
+				return nil
+			}
+			return c.awaitConditions(ctx, step, ready.ControlPlane(api.Cluster, api.Nodes(), time.Time{}))
 		})
 	})
 	return api, err

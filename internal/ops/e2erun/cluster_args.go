@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/e2e/preflight"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 // clusterArgs returns the flags that describe a cluster to e2e.test. After an error, it still returns
@@ -32,7 +32,7 @@ func clusterArgs(ctx context.Context, client kubernetes.Interface) ([]string, er
 		// Only the first process counts the nodes itself. The others would skip the specs that need two.
 		"--num-nodes=" + strconv.Itoa(preflight.CountSchedulable(nodes.Items)),
 	}
-	ready := slices.IndexFunc(nodes.Items, func(n corev1.Node) bool { return apicall.NotReady(&n) == "" })
+	ready := slices.IndexFunc(nodes.Items, func(n corev1.Node) bool { return readiness.NodeNotReady(&n) == "" })
 	if ready < 0 {
 		return args, errors.New("cannot read the cluster's DNS domain: no node is Ready")
 	}

@@ -95,7 +95,8 @@ type envClusters struct{ *cluster.Env }
 func (c envClusters) Host(ctx context.Context) (provider.Host, error) { return c.Provider.Host(ctx) }
 
 func (c envClusters) Create(ctx context.Context, opt create.Options) (*cluster.Summary, error) {
-	return create.Run(ctx, c.Env, opt)
+	created, err := create.Run(ctx, c.Env, opt)
+	return created.Summary, err
 }
 
 func (c envClusters) Check(ctx context.Context, opt create.Options) error {
@@ -179,8 +180,9 @@ func (c envClusters) OpenComponents(ctx context.Context, sources []component.Sou
 }
 
 func (c envClusters) SetComponents(ctx context.Context, name string, binaries component.Binaries) error {
-	_, err := component.Set(ctx, c.Env, component.Options{Cluster: name}, binaries)
-	return err
+	result, err := component.Set(ctx, c.Env, component.Options{Cluster: name}, binaries)
+	result.Report(c.Reporter)
+	return result.Err("installed the local builds", err)
 }
 
 func (c envClusters) Replaced(ctx context.Context, name string) ([]component.Replaced, error) {

@@ -9,7 +9,7 @@
 //
 // Clocks keep running during a pause. So that no Lease or heartbeat expires, "pause" first freezes the pods
 // and renews them all. A leader that compares its Lease with the wall clock, unlike client-go, can still lose
-// it. "resume" waits up to a minute for the leaders, and then for the workloads.
+// it. "resume" waits for the leaders, and then for the workloads.
 package lifecycle
 
 import (
@@ -26,6 +26,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/change"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -62,6 +63,7 @@ type Result struct {
 	Verb    Verb         `json:"verb"`
 	Nodes   []NodeResult `json:"nodes"`
 	Seconds float64      `json:"seconds"`
+	outcome.Outcome
 }
 
 // NodeResult is the outcome for one machine.
@@ -134,7 +136,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 		Kind: changespec.Named(string(opt.Verb)), Cluster: opt.Cluster, Force: opt.Force,
 		Timeout: cmp.Or(opt.Timeout, workloadsTimeout),
 	}
-	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) (err error) {
+	o, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) (err error) {
 		if l, err = newOperation(ctx, c, opt); err != nil {
 			return err
 		}
@@ -147,6 +149,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 	}
 	result := l.result()
 	result.Seconds = time.Since(began).Seconds()
+	result.Outcome = o
 	return result, err
 }
 
@@ -214,6 +217,9 @@ func (l *operation) check(ctx context.Context) error {
 		}
 	}
 	if l.cluster.Kind.Nodes == changespec.Keeps {
+		if l.opt.Verb == Start && slices.ContainsFunc(l.chosen, isDown) {
+			l.cluster.Survey(ctx)
+		}
 		return nil
 	}
 
@@ -263,7 +269,7 @@ func (l *operation) run(ctx context.Context) error {
 	}
 	for i, batch := range batches {
 		if i > 0 && l.cluster.Workloads != nil { // keep replicas available; the verdict comes after the last node
-			l.cluster.Workloads.Await(ctx, l.cluster.Timeout)
+			l.cluster.AwaitWorkloads(ctx)
 		}
 		l.batch = batch
 		if err := steps.Run(ctx, l, l.env.Reporter, steps.Back{}, verbPlans(l.target())[l.opt.Verb]); err != nil {

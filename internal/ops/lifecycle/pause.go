@@ -18,6 +18,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -82,7 +83,7 @@ func (l *operation) freezeBetweenRenewals(ctx context.Context) ([]coordinationv1
 			return nil, err
 		}
 		elections, err := electionsAt(ctx, l.cluster.Client, at)
-		isRenewing := func(lease coordinationv1.Lease) bool { return renewedSince(&lease, at.Add(-renewalTime)) }
+		isRenewing := func(lease coordinationv1.Lease) bool { return readiness.RenewedSince(&lease, at.Add(-renewalTime)) }
 		if err != nil || attempt == maxFreezes || !slices.ContainsFunc(elections, isRenewing) {
 			return elections, err
 		}
@@ -141,15 +142,8 @@ func electionsAt(ctx context.Context, client kubernetes.Interface, at time.Time)
 		return nil, fmt.Errorf("listing Leases: %w", err)
 	}
 	return xslices.Filter(list.Items, func(lease coordinationv1.Lease) bool {
-		return lease.Namespace != corev1.NamespaceNodeLease && renewedSince(&lease, at.Add(-durationOf(&lease)))
+		return lease.Namespace != corev1.NamespaceNodeLease && readiness.IsHeld(&lease, at)
 	}), nil
-}
-
-func durationOf(lease *coordinationv1.Lease) time.Duration {
-	if lease.Spec.LeaseDurationSeconds == nil {
-		return 0
-	}
-	return time.Duration(*lease.Spec.LeaseDurationSeconds) * time.Second
 }
 
 // renewLease adds a whole second, because client-go compares whole seconds.
@@ -162,8 +156,8 @@ func (l *operation) renewLease(ctx context.Context, lease coordinationv1.Lease) 
 // renewHeartbeat changes the Node rather than its Lease. If the node controller wakes up before its
 // cache, its attempt to mark the Node as not ready then fails with a conflict.
 func (l *operation) renewHeartbeat(ctx context.Context, node corev1.Node) error {
-	ready, ok := xslices.Find(node.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == corev1.NodeReady })
-	if !ok {
+	ready := readiness.NodeCondition(&node)
+	if ready.Status == "" {
 		return nil
 	}
 	patch := fmt.Appendf(nil, `{"status": {"conditions": [{"type": "Ready", "lastHeartbeatTime": %q}]}}`, ready.LastHeartbeatTime.Add(time.Second).UTC().Format(time.RFC3339))

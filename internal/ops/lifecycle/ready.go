@@ -6,19 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-
-	coordinationv1 "k8s.io/api/coordination/v1"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
@@ -34,7 +29,6 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		return err
 	}
 	l.findLeaving(ctx)
-	l.noteStopped()
 	if err := l.cluster.Recover(ctx); err != nil {
 		return cmp.Or(l.checkMachines(ctx), err)
 	}
@@ -42,32 +36,83 @@ func (l *operation) waitReady(ctx context.Context, step status.Step) error {
 		return nil
 	}
 
-	var why []string
-	err := apicall.Until(ctx, func(ctx context.Context) bool {
-		why = l.unready(ctx)
-		step.Detail(strings.Join(why, "; "))
-		return len(why) == 0
-	}, l.checkMachines)
-	if err != nil {
-		return fmt.Errorf("%w: %s", err, strings.Join(why, "; "))
-	}
-	step.Detail("API servers")
-	for _, n := range xslices.Filter(xslices.Filter(l.batch, isUp), isControlPlaneMachine) {
-		if err := apiservers.WaitOwnAPI(ctx, n.Node, l.checkMachines); err != nil {
+	for {
+		err := l.awaitNodes(ctx, step)
+		late, isLate := errors.AsType[lateStopError](err)
+		if !isLate {
 			return err
 		}
-		n.result.Seconds = time.Since(n.began).Seconds()
+		late.since = time.Now()
+		late.result.Changed, late.result.Ready = true, false
+		if err := l.env.Provider.StartNode(ctx, late.ID); err != nil {
+			return err
+		}
 	}
-	return l.awaitKubelets(ctx, step)
 }
 
-// awaitKubelets fails if a node in the batch says that it is Ready, but the API server cannot reach it.
-func (l *operation) awaitKubelets(ctx context.Context, step status.Step) error {
-	err := ready.AwaitKubelets(ctx, l.cluster.Cluster, step, namesOf(xslices.Filter(l.batch, func(n *machine) bool { return n.result.Ready })))
-	if lost, isLost := errors.AsType[*ready.UnreachableError](err); isLost {
-		return failure.With(err, failure.Hint("check that it is connected to the network %s, and restart it: kluster node restart %s", l.network, lost.Node))
+// lateStopError is a machine that "kluster start" mistook for running while it was shutting down.
+type lateStopError struct{ *machine }
+
+func (e lateStopError) Error() string { return e.Name + " has stopped" }
+
+func (l *operation) awaitNodes(ctx context.Context, step status.Step) error {
+	ctx, stop := wait.Guard(ctx, apicall.DeletedPollInterval, l.checkMachines)
+	defer stop()
+
+	if err := ready.Await(ctx, step, ready.API(l.cluster.Cluster)); err != nil {
+		return err
 	}
-	return err
+	nodes := xslices.Filter(l.batch, func(n *machine) bool { return isNode(n) && isUp(n) && !n.leaving })
+	nodes = l.withoutLongUnready(ctx, nodes)
+	if err := ready.Await(ctx, step, xslices.Map(nodes, l.nodeCondition)...); err != nil {
+		return err
+	}
+
+	var servers []ready.Condition
+	for _, n := range xslices.Filter(nodes, isControlPlaneMachine) {
+		if hasBooted(n) {
+			ready.ReleaseLeases(ctx, l.cluster.Cluster, n.Node, n.since, ready.Elected...)
+		}
+		servers = append(servers, n.timed(ready.APIServer(n.Node)))
+	}
+	return ready.Await(ctx, step, servers...)
+}
+
+// hasBooted reports whether this command has booted a node.
+func hasBooted(n *machine) bool { return isNode(n) && !n.since.IsZero() && !n.resumed }
+
+// withoutLongUnready omits the nodes that are not Ready, although they have been running for a while. The
+// outcome names them.
+func (l *operation) withoutLongUnready(ctx context.Context, nodes []*machine) []*machine {
+	untouched := xslices.Filter(nodes, func(n *machine) bool { return n.since.IsZero() })
+	problems := ready.Survey(ctx, xslices.Map(untouched, l.nodeCondition)...)
+	return slices.DeleteFunc(nodes, func(n *machine) bool {
+		if !problems.Has(ready.KindNode, n.Name) {
+			return false
+		}
+		// A command in a booting node would break its cgroup hierarchy.
+		return l.env.Provider.Stat(ctx, n.ID, nodespec.BootedFile) == nil && l.bootTime(ctx, n).IsZero()
+	})
+}
+
+func (l *operation) nodeCondition(n *machine) ready.Condition {
+	want := ready.Expectation{Started: n.since}
+	if n.resumed {
+		want = ready.Expectation{Resumed: n.since}
+	}
+	return n.timed(ready.Node(l.cluster.Cluster, n.Node, want))
+}
+
+// timed makes a condition update the machine's result.
+func (n *machine) timed(condition ready.Condition) ready.Condition {
+	check := condition.Check
+	condition.Check = func(ctx context.Context) error {
+		err := check(ctx)
+		n.result.Ready = err == nil
+		n.result.Seconds = time.Since(n.began).Seconds()
+		return err
+	}
+	return condition
 }
 
 // skipFailed marks the nodes that a failed change has left out of service. It reports whether all nodes are.
@@ -85,21 +130,13 @@ func isControlPlaneMachine(n *machine) bool { return n.IsControlPlane() && !n.le
 
 // findLeaving marks the half-added and half-removed nodes, which may never become Ready.
 func (l *operation) findLeaving(ctx context.Context) {
-	_ = l.each(isNode, func(n *machine) error {
+	for _, n := range xslices.Filter(l.batch, isNode) {
+		n.began = cmp.Or(n.began, time.Now())
 		work, _ := clusterlock.Unfinished(ctx, n.Node) // on error, wait for the node as usual
 		n.leaving = work == changespec.Add.Name || work == changespec.Remove.Name
 		if n.leaving {
-			l.env.Reporter.Note("not waiting for %s because an earlier %q did not finish; remove the node with: kluster node remove %[1]s", n.Name, "node "+work)
-		}
-		return nil
-	})
-}
-
-// noteStopped names the nodes that stay down, because "kluster resume" starts none.
-func (l *operation) noteStopped() {
-	for _, n := range l.batch {
-		if isNode(n) && isDown(n) && !n.leaving {
-			l.env.Reporter.Note("warning: %s is %s; start it: kluster node start %[1]s", n.Name, n.State)
+			l.cluster.Exclude(n.Name, failure.With(fmt.Errorf("%q did not finish on %s", "node "+work, n.Name),
+				failure.Hint("remove the node: kluster node remove %s", n.Name)))
 		}
 	}
 }
@@ -136,103 +173,15 @@ func (l *operation) checkMachines(ctx context.Context) error {
 // it. This gives the container engine time to restart the machine.
 const downPolls = 5
 
-// exited handles a machine that stops while kluster waits for it to be ready. If "kluster start"
-// mistook it for running while it was shutting down, exited starts it now. Otherwise it returns an
-// error once the machine has been down for downPolls polls.
+// exited handles a machine that stops while kluster waits for it to be ready. It returns a
+// lateStopError at once, and another error once the machine has been down for downPolls polls.
 func (l *operation) exited(ctx context.Context, n *machine, now cluster.Node) error {
 	if l.opt.Verb == Start && n.since.IsZero() {
-		n.since, n.result.Changed, n.result.Ready = time.Now(), true, false
-		return l.env.Provider.StartNode(ctx, n.ID)
+		return lateStopError{n}
 	}
 	n.downs++
 	if n.downs < downPolls {
 		return nil
 	}
 	return now.ExitedError(ctx)
-}
-
-// unready returns a reason for each node in the batch that is not ready yet.
-func (l *operation) unready(ctx context.Context) []string {
-	nodes, leases, err := l.listNodes(ctx)
-	if err != nil {
-		return []string{"the API is not responding: " + err.Error()}
-	}
-	var out []string
-	for _, n := range l.batch {
-		if !isNode(n) || n.leaving || n.result.Ready || !isUp(n) {
-			continue
-		}
-		if why := l.whyNot(ctx, n, nodes[n.Name], leases[n.Name]); why != "" {
-			out = append(out, n.Name+": "+why)
-			continue
-		}
-		n.result.Ready, n.result.Seconds = true, time.Since(n.began).Seconds()
-	}
-	return out
-}
-
-// listNodes returns the Node objects and their leases, by node name.
-func (l *operation) listNodes(ctx context.Context) (map[string]*corev1.Node, map[string]*coordinationv1.Lease, error) {
-	list, err := l.cluster.Client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
-	if err != nil {
-		return nil, nil, err
-	}
-	renewed, err := l.cluster.Client.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
-	if err != nil {
-		return nil, nil, err
-	}
-	nodes, leases := map[string]*corev1.Node{}, map[string]*coordinationv1.Lease{}
-	for i := range list.Items {
-		nodes[list.Items[i].Name] = &list.Items[i]
-	}
-	for i := range renewed.Items {
-		leases[renewed.Items[i].Name] = &renewed.Items[i]
-	}
-	return nodes, leases, nil
-}
-
-// whyNot returns the reason why a node is not ready yet, or "" if it is.
-func (l *operation) whyNot(ctx context.Context, m *machine, n *corev1.Node, lease *coordinationv1.Lease) string {
-	since := provider.NodeTime(ctx, l.env.Provider, m.since)
-	switch {
-	case n == nil:
-		return "not registered"
-	case m.resumed && !renewedSince(lease, since), !m.resumed && !reportedSince(n, lease, since):
-		return "the kubelet has not reported yet"
-	}
-	why := apicall.NotReady(n)
-	if strings.Contains(why, "NetworkPluginNotReady") && l.hasNoPodNetwork(ctx, m) {
-		return "" // installing a pod network is up to the user
-	}
-	return why
-}
-
-// reportedSince reports whether the kubelet has posted the node's status after the given time.
-// Status timestamps have one-second resolution, and a node can boot in less. Within that second the
-// lease decides, because the kubelet posts an unchanged status again only after five minutes.
-func reportedSince(n *corev1.Node, lease *coordinationv1.Lease, since time.Time) bool {
-	for _, c := range n.Status.Conditions {
-		if c.Type != corev1.NodeReady {
-			continue
-		}
-		heartbeat := c.LastHeartbeatTime.Truncate(time.Second)
-		if heartbeat.Equal(since.Truncate(time.Second)) {
-			return renewedSince(lease, since)
-		}
-		return heartbeat.After(since)
-	}
-	return false
-}
-
-// renewedSince reports whether the kubelet has renewed its lease after the given time. It is used
-// for resumed nodes, because their kubelets may take minutes to post an unchanged status again.
-func renewedSince(lease *coordinationv1.Lease, since time.Time) bool {
-	return lease != nil && lease.Spec.RenewTime != nil && lease.Spec.RenewTime.After(since)
-}
-
-// hasNoPodNetwork reports whether the node was created without a pod network. Such a node is Ready
-// only if the user has installed one.
-func (l *operation) hasNoPodNetwork(ctx context.Context, n *machine) bool {
-	nodeConf, err := n.Config(ctx)
-	return err == nil && nodeConf.CNI == nodespec.NoNetwork
 }

@@ -4,78 +4,123 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/ops/change"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-// WaitReady waits until the named nodes, or all nodes if none are named, are running and Ready. For
-// control planes it also waits for the API server.
+// WaitReady waits until the named nodes are running and Ready, with their API servers. If none are named, it
+// waits for all nodes, and then until the cluster is ready.
 func WaitReady(ctx context.Context, env *cluster.Env, name string, nodes ...string) error {
-	for {
-		l, err := observe(ctx, env, name, nodes...)
-		if err != nil {
-			return err
-		}
-		if err = l.checkReady(ctx); err == nil {
-			return nil
-		}
-		if !wait.For(ctx, 5*apicall.PollEvery) {
-			return fmt.Errorf("waiting for cluster %q: %w: %w", name, err, context.Cause(ctx))
-		}
-	}
-}
-
-// observe returns an operation that only waits, so it needs no lock.
-func observe(ctx context.Context, env *cluster.Env, name string, nodes ...string) (*operation, error) {
 	c, err := cluster.Open(ctx, env, name)
 	if err != nil {
-		return nil, err
-	}
-	return newOperation(ctx, &change.Change{Cluster: c}, Options{Verb: Start, Cluster: name, Nodes: nodes})
-}
-
-// checkReady returns nil if the selected machines are all running and ready. Otherwise the error
-// says which are not.
-func (l *operation) checkReady(ctx context.Context) error {
-	if down := xslices.Filter(l.chosen, func(n *machine) bool { return !isUp(n) }); len(down) > 0 {
-		return errors.New(strings.Join(xslices.Map(down, func(n *machine) string { return n.Name + " is " + string(n.State) }), "; "))
-	}
-	if err := l.connect(ctx); err != nil {
 		return err
 	}
-	l.batch = l.chosen
-	ctx, cancel := context.WithTimeout(ctx, 2*apicall.RequestTimeout)
-	defer cancel()
-	if why := l.unready(ctx); len(why) > 0 {
-		return errors.New(strings.Join(why, "; "))
+	if _, err := chosenMachines(c, nodes); err != nil {
+		return err
 	}
-	return l.each(isControlPlaneMachine, func(n *machine) error { return apiservers.OwnAPIServes(ctx, n.Node) })
+	ctx, stop := guardAgainstDeletion(ctx, env, name)
+	defer stop()
+
+	// The machines may stop and start meanwhile, so each check lists them again.
+	err = ready.Await(ctx, status.Discard, ready.Condition{Kind: ready.KindNode, Limit: ready.SettleTime, Check: func(ctx context.Context) error {
+		return checkNodes(ctx, c, nodes)
+	}})
+	if err == nil && len(nodes) == 0 {
+		err = ready.Await(ctx, status.Discard, ready.Conditions(c, c.RunningNodes(), time.Time{})...)
+	}
+	if err != nil {
+		return fmt.Errorf("waiting for cluster %q: %w", name, err)
+	}
+	return nil
+}
+
+func checkNodes(ctx context.Context, c *cluster.Cluster, names []string) error {
+	if err := c.Refresh(ctx); err != nil {
+		return err
+	}
+	machines, err := chosenMachines(c, names)
+	if err != nil {
+		return err
+	}
+	if err := cluster.RequireRunning(machines...); err != nil {
+		return err
+	}
+	if err := c.Connect(ctx); err != nil {
+		return err
+	}
+
+	var conditions []ready.Condition
+	for _, n := range slices.DeleteFunc(machines, cluster.Node.IsLoadBalancer) {
+		conditions = append(conditions, ready.Node(c, n, ready.Expectation{}))
+		if n.IsControlPlane() {
+			conditions = append(conditions, ready.APIServer(n))
+		}
+	}
+	return ready.Check(ctx, conditions...).Err(outcome.ErrNotReady)
+}
+
+// chosenMachines returns the named machines without duplicates, or all machines if none are named.
+func chosenMachines(c *cluster.Cluster, names []string) ([]cluster.Node, error) {
+	if len(names) == 0 {
+		return slices.Clone(c.Machines), nil
+	}
+	var chosen []cluster.Node
+	for _, name := range xslices.Distinct(names) {
+		n, err := c.Machine(name)
+		if err != nil {
+			return nil, err
+		}
+		chosen = append(chosen, n)
+	}
+	return chosen, nil
+}
+
+// guardAgainstDeletion ends a wait if the cluster is deleted, which looks like an API that does not respond.
+func guardAgainstDeletion(ctx context.Context, env *cluster.Env, name string) (context.Context, func()) {
+	return wait.Guard(ctx, apicall.DeletedPollInterval, func(ctx context.Context) error {
+		_, err := cluster.Open(ctx, env, name)
+		if _, isGone := errors.AsType[*cluster.NotFoundError](err); isGone {
+			return fmt.Errorf("the cluster was deleted during the wait: %w", err)
+		}
+		return nil
+	})
 }
 
 // WaitNotReady waits until a node is not Ready or has no Node object.
 func WaitNotReady(ctx context.Context, env *cluster.Env, name, node string) error {
-	l, err := observe(ctx, env, name, node)
+	c, err := cluster.Connect(ctx, env, name)
 	if err != nil {
 		return err
 	}
-	if l.chosen[0].IsLoadBalancer() {
-		return &cluster.InputError{Err: fmt.Errorf("%s is the load balancer, not a Kubernetes node", node)}
-	}
-	if err := l.connect(ctx); err != nil {
+	n, err := c.Machine(node)
+	if err != nil {
 		return err
 	}
+	if n.IsLoadBalancer() {
+		return &cluster.InputError{Err: fmt.Errorf("%s is the load balancer, not a Kubernetes node", node)}
+	}
+
+	ctx, stop := guardAgainstDeletion(ctx, env, name)
+	defer stop()
 	err = apicall.Until(ctx, func(ctx context.Context) bool {
-		nodes, _, err := l.listNodes(ctx)
-		return err == nil && (nodes[node] == nil || apicall.NotReady(nodes[node]) != "")
-	}, l.checkMachines)
+		object, err := c.Client.CoreV1().Nodes().Get(ctx, node, metav1.GetOptions{})
+		return apierrors.IsNotFound(err) || err == nil && readiness.NodeNotReady(object) != ""
+	})
 	if err != nil {
 		return fmt.Errorf("waiting until node %s is not Ready: %w", node, err)
 	}

@@ -53,6 +53,10 @@ func (l *operation) expectWorkloads(ctx context.Context) error {
 		}
 	}
 
+	if len(since) == 0 {
+		l.cluster.Survey(ctx)
+	}
+	l.cluster.IsBystander = !slices.ContainsFunc(l.chosen, hasBooted)
 	l.cluster.BeginAfter(ctx, since)
 	for _, n := range xslices.Filter(nodes, mayHaveBooted) {
 		if at, booted := since[n.Name]; booted {

@@ -17,6 +17,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/clusterimages"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/cri"
@@ -43,6 +44,7 @@ type Added struct {
 	Nodes   []cluster.NodeInfo `json:"nodes"` // only the new nodes
 	Notes   []string           `json:"notes,omitempty"`
 	Seconds float64            `json:"seconds"`
+	outcome.Outcome
 }
 
 // addition is the state of one Add call. It provisions nodes the same way as "kluster create".
@@ -86,7 +88,6 @@ func (a *addition) plan() []steps.Step[*addition] {
 		{Name: "labels", Limit: (*addition).bounded, Run: steps.Quiet((*addition).labelNodes)},
 		// Add the new control planes to the nodes' API proxies and to the load balancer.
 		{Name: "API servers", Limit: (*addition).bounded, Run: steps.Quiet((*addition).announce), Undo: (*addition).restoreAPIServers},
-		{Name: "services", Title: "Waiting for Services", Run: (*addition).awaitCluster},
 		{Name: "record", Limit: (*addition).bounded, Run: steps.Quiet((*addition).record)},
 	}
 }
@@ -99,11 +100,12 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 		return nil, err
 	}
 	a := &addition{batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), add: opt, change: rand.Text()}
-	how := change.Options{Kind: changespec.Add, Cluster: opt.Cluster, Prepare: a.prepare}
-	if _, err := change.Run(ctx, env, how, a.run); err != nil {
+	how := change.Options{Kind: changespec.Add, Cluster: opt.Cluster, Timeout: opt.Wait, Prepare: a.prepare}
+	o, err := change.Run(ctx, env, how, a.run)
+	if err != nil {
 		return nil, err
 	}
-	added := &Added{Cluster: opt.Cluster, Nodes: []cluster.NodeInfo{}, Notes: a.batch.Notes}
+	added := &Added{Cluster: opt.Cluster, Nodes: []cluster.NodeInfo{}, Notes: a.batch.Notes, Outcome: o}
 	for _, n := range a.batch.Cfg.Nodes {
 		info := cluster.Describe(a.batch.Nodes[n.Name])
 		info.State, info.Runtime = string(provider.StateRunning), n.Runtime

@@ -21,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/addrplan"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -94,7 +95,7 @@ func (a *addition) inspectCluster(ctx context.Context) (err error) {
 			return err
 		}
 		a.cluster.nodes = list.Items
-		a.expectReady = slices.ContainsFunc(list.Items, func(n corev1.Node) bool { return apicall.NotReady(&n) == "" })
+		a.expectReady = slices.ContainsFunc(list.Items, func(n corev1.Node) bool { return readiness.NodeNotReady(&n) == "" })
 		return nil
 	})
 }

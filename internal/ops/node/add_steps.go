@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -173,14 +174,19 @@ func (a *addition) joinControlPlanes(ctx context.Context, step status.Step) erro
 
 // waitReady waits until the new nodes are usable.
 func (a *addition) waitReady(ctx context.Context, step status.Step) error {
+	conditions := []ready.Condition{a.batch.Registered(a.locked.Cluster)}
+	if a.expectReady {
+		conditions[0] = a.batch.Ready(a.locked.Cluster)
+	}
+
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return a.batch.WaitNodes(ctx, a.locked.Cluster, step, a.expectReady) })
-	for _, n := range a.batch.Cfg.Nodes {
-		group.Go(func() error { return a.batch.Nodes[n.Name].WaitBooted(ctx) })
-		if a.controlPlanesAdded() {
-			group.Go(func() error { return apiservers.WaitOwnAPI(ctx, a.batch.Nodes[n.Name], nil) })
+	for _, n := range a.batch.Nodes {
+		group.Go(func() error { return n.WaitBooted(ctx) })
+		if n.IsControlPlane() {
+			conditions = append(conditions, ready.APIServer(n))
 		}
 	}
+	group.Go(func() error { return ready.Await(ctx, step, conditions...) })
 	return group.Wait()
 }
 
@@ -211,11 +217,6 @@ func (a *addition) restoreAPIServers(ctx context.Context) error {
 		return nil
 	}
 	return syncAPIServers(ctx, a.locked.Machines)
-}
-
-// awaitCluster waits until the cluster is ready with its new nodes.
-func (a *addition) awaitCluster(ctx context.Context, step status.Step) error {
-	return a.locked.AwaitReady(ctx, step)
 }
 
 // record writes the marker files that make the new nodes permanent members of the cluster.

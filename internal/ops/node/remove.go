@@ -13,7 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/ops/change"
-	"github.com/kluster-project/kluster/internal/ops/workload"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -38,8 +38,8 @@ type Removed struct {
 	Role    string  `json:"role"`
 	Drained bool    `json:"drained"`
 	Seconds float64 `json:"seconds"`
-	// Verdict covers the whole command, so it is the same for all nodes.
-	Verdict *workload.Verdict `json:"verdict,omitempty"`
+	// Outcome covers the whole command, so it is the same for all nodes.
+	outcome.Outcome
 }
 
 // removal is the state of removing one node.
@@ -79,9 +79,9 @@ func (r *removal) turn() change.Turn[*removal] {
 // If a removal fails or is interrupted before the node's etcd member is removed, Remove rolls it
 // back, except for pod evictions. After that point, the removal runs to completion. If the process
 // is killed, calling Remove again finishes the removal.
-func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Removed, verdict *workload.Verdict, err error) {
+func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Removed, o outcome.Outcome, err error) {
 	how := change.Options{Kind: changespec.Remove, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout, Removing: opt.Nodes}
-	verdict, err = change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) (err error) {
+	o, err = change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) (err error) {
 		machines := c.Machines
 		if err := checkRemovable(machines, opt.Nodes); err != nil {
 			return err
@@ -94,9 +94,9 @@ func Remove(ctx context.Context, env *cluster.Env, opt RemoveOptions) (done []Re
 		return err
 	})
 	for i := range done {
-		done[i].Verdict = verdict
+		done[i].Outcome = o
 	}
-	return done, verdict, err
+	return done, o, err
 }
 
 // removeEach removes the nodes that are not in done yet, and appends their results to it.

@@ -18,12 +18,25 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
-// checkData rejects a removal that would lose volumes, unless it is forced.
+// checkData rejects a removal that would lose volumes. If it is forced, their pods are not expected back.
 func (r *removal) checkData(ctx context.Context) error {
-	if r.Force || r.node == nil {
+	if r.node == nil {
 		return nil
 	}
-	return checkVolumes(ctx, r.Client, r.name)
+	if !r.Force {
+		return checkVolumes(ctx, r.Client, r.name)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
+	defer cancel()
+	lost, _ := claimsOnlyOn(ctx, r.Client, r.name) // --force also works without the API
+	r.Workloads.Discard(func(pod *corev1.Pod) bool {
+		return slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool {
+			claim := v.PersistentVolumeClaim
+			return claim != nil && slices.Contains(lost, pod.Namespace+"/"+claim.ClaimName)
+		})
+	})
+	return nil
 }
 
 func claimOf(v corev1.PersistentVolume) string {
@@ -35,17 +48,29 @@ func claimOf(v corev1.PersistentVolume) string {
 
 // checkVolumes returns drain.ErrWouldBeLost if any PersistentVolumes are available only on a node.
 func checkVolumes(ctx context.Context, client kubernetes.Interface, name string) error {
+	lost, err := claimsOnlyOn(ctx, client, name)
+	if err != nil {
+		return err
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	err = fmt.Errorf("persistent volumes stored on the node %w: %s", drain.ErrWouldBeLost, strings.Join(lost, ", "))
+	return cluster.PreconditionError(err, "delete the PVCs first, or use --force to discard the data")
+}
+
+func claimsOnlyOn(ctx context.Context, client kubernetes.Interface, name string) ([]string, error) {
 	volumes, err := apicall.Fetch(ctx, "listing volumes", func(ctx context.Context) (*corev1.PersistentVolumeList, error) {
 		return client.CoreV1().PersistentVolumes().List(ctx, metav1.ListOptions{})
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	nodes, err := apicall.Fetch(ctx, "listing nodes", func(ctx context.Context) (*corev1.NodeList, error) {
 		return client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: nodespec.RealNodes})
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var lost []string
 	for _, v := range volumes.Items {
@@ -53,11 +78,7 @@ func checkVolumes(ctx context.Context, client kubernetes.Interface, name string)
 			lost = append(lost, claimOf(v))
 		}
 	}
-	if len(lost) == 0 {
-		return nil
-	}
-	err = fmt.Errorf("persistent volumes stored on the node %w: %s", drain.ErrWouldBeLost, strings.Join(lost, ", "))
-	return cluster.PreconditionError(err, "delete the PVCs first, or use --force to discard the data")
+	return lost, nil
 }
 
 // isOnlyOn reports whether a volume's node affinity selects the named node and no other.

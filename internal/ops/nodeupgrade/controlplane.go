@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
@@ -22,12 +22,7 @@ func (n *Node) awaitControlPlane(ctx context.Context, step status.Step) error {
 	if !n.drain.Node.IsControlPlane() {
 		return nil
 	}
-	step.Detail("control plane pods")
-	var last error
-	if err := apicall.Until(ctx, func(ctx context.Context) bool { last = n.checkControlPlane(ctx); return last == nil }, nil); err != nil {
-		return fmt.Errorf("waiting for the control plane pods (%w): %w", last, err)
-	}
-	return nil
+	return ready.Await(ctx, step, ready.Condition{Kind: ready.KindNode, Subject: n.drain.Node.Name, Check: n.checkControlPlane})
 }
 
 // checkControlPlane asks the kubelet, because the mirror pods may still describe the old pods.

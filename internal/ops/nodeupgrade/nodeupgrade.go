@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
@@ -88,7 +89,7 @@ func RestoreKubelet(ctx context.Context, n cluster.Node) error {
 	if err := n.Run(ctx, "systemctl", "restart", "kubelet"); err != nil {
 		return err
 	}
-	return apiservers.WaitOwnAPI(ctx, n, nil)
+	return ready.Await(ctx, status.Discard, ready.APIServer(n))
 }
 
 // IsDue reports whether a node needs an upgrade to a version. A half-upgraded node does, because the new
@@ -232,12 +233,12 @@ func (n *Node) awaitVersion(ctx context.Context, step status.Step, version strin
 	if err := n.awaitControlPlane(ctx, step); err != nil {
 		return err
 	}
-	return n.drain.Await(ctx, step, n.started, func(info corev1.NodeSystemInfo) string {
+	return n.drain.Await(ctx, step, ready.Expectation{Started: n.started, Differs: func(info corev1.NodeSystemInfo) string {
 		if nodespec.Release(info.KubeletVersion) != version {
 			return "the kubelet reports version " + info.KubeletVersion
 		}
 		return ""
-	})
+	}})
 }
 
 // rollBack restores the previous version on the node and in the cluster-wide configuration. etcd is

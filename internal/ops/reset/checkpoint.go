@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/component"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -47,6 +48,8 @@ type Info struct {
 	EmptyDirLimit int64 `json:"emptyDirLimit,omitempty"`
 	// RecordsWriters is true if the checkpoint omits the emptyDir volumes that only init containers had written.
 	RecordsWriters bool `json:"recordsWriters,omitempty"`
+	// NotReady lists what was not ready in the cluster. A reset does not wait for that.
+	NotReady ready.Problems `json:"notReady,omitempty"`
 	// Replaced is true if the user overwrote the automatic "created" checkpoint with this one.
 	Replaced bool `json:"replaced,omitempty"`
 	// Damaged is true if the checkpoint cannot be read. Only Name is then set.

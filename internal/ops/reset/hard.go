@@ -14,7 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/store/etcddb"
@@ -79,18 +79,12 @@ func (r *reset) swapEtcd(ctx context.Context) error {
 	})
 }
 
-func (r *reset) waitControlPlanes(ctx context.Context, _ status.Step) error {
-	return xslices.Parallel(ctx, r.target.controlPlanes(), func(ctx context.Context, n apiservers.Member) error {
-		var last error
-		isUp := func(ctx context.Context) bool {
-			last = r.target.onNode(ctx, n, agentapi.StepCheckControlPlane)
-			return last == nil
-		}
-		if err := apicall.Until(ctx, isUp, nil); err != nil {
-			return fmt.Errorf("%w: %w", err, last)
-		}
-		return nil
+func (r *reset) waitControlPlanes(ctx context.Context, step status.Step) error {
+	conditions := xslices.Map(r.target.controlPlanes(), func(n apiservers.Member) ready.Condition {
+		check := func(ctx context.Context) error { return r.target.onNode(ctx, n, agentapi.StepCheckControlPlane) }
+		return ready.Condition{Kind: ready.KindAPI, Subject: n.Name, Check: check}
 	})
+	return ready.Await(ctx, step, conditions...)
 }
 
 // timedOut is the exit status of timeout(1). A refused connection has another one.

@@ -28,10 +28,10 @@ func (b *baseline) unready(live state) string {
 
 func (b *baseline) unreadyNode(live state) string {
 	for _, o := range b.under(nodes) {
-		if live[o.key] == nil || apicall.NotReady(as[corev1.Node](o)) != "" {
+		if live[o.key] == nil || readiness.NodeNotReady(as[corev1.Node](o)) != "" {
 			continue
 		}
-		if why := apicall.NotReady(as[corev1.Node](live[o.key])); why != "" {
+		if why := readiness.NodeNotReady(as[corev1.Node](live[o.key])); why != "" {
 			return describe(o).name() + ": " + why
 		}
 	}

@@ -99,7 +99,7 @@ func (p plan) reloads(pod *corev1.Pod) bool {
 
 // saveAgain replaces the checkpoint with the state that the new pods have reached.
 func (r *reset) saveAgain(ctx context.Context) error {
-	info := Info{Name: r.from.Name, Replaced: r.from.Name == Created, Mounts: r.from.Mounts, Finished: r.from.Finished}
+	info := Info{Name: r.from.Name, Replaced: r.from.Name == Created, Mounts: r.from.Mounts, Finished: r.from.Finished, NotReady: r.from.NotReady}
 	if _, err := r.target.saveWithMounts(ctx, info); err != nil {
 		return err
 	}

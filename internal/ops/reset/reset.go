@@ -21,7 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/faultrecord"
-	"github.com/kluster-project/kluster/internal/cluster/traffic"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/evidence/nodehistory"
 	"github.com/kluster-project/kluster/internal/ops/fault"
 	"github.com/kluster-project/kluster/internal/ops/load"
@@ -88,7 +88,7 @@ var resetSteps = []steps.Step[*reset]{
 	{Name: "start", Title: "Starting controllers and pods", When: (*reset).restarts, Run: steps.Quiet((*reset).startWriters)},
 	{Name: "pulls", Run: steps.Quiet((*reset).restorePulls)},
 	{Name: "compare", Title: "Waiting for the cluster", When: func(r *reset) bool { return !r.isVerified() }, Run: (*reset).verify},
-	{Name: "services", Title: "Waiting for Services", When: (*reset).changedEndpoints, Run: (*reset).awaitTraffic},
+	{Name: "services", Title: "Waiting for Services", When: (*reset).changedEndpoints, Run: (*reset).awaitReady},
 	{Name: "pods", Title: "Checking the pods", When: (*reset).checksPods, Run: steps.Quiet((*reset).checkPods)},
 	{Name: "save work", When: (*reset).hasWorkToSave, Run: steps.Quiet((*reset).saveWork)},
 	{Name: "save", Title: "Saving the checkpoint", When: (*reset).replacesCheckpoint, Run: steps.Quiet((*reset).saveAgain)},
@@ -360,8 +360,20 @@ func (r *reset) changedEndpoints() bool {
 	return r.isHard() || !slices.EqualFunc(r.found.under(services, endpointSlices), r.seen.live.under(services, endpointSlices), isSame)
 }
 
-func (r *reset) awaitTraffic(ctx context.Context, step status.Step) error {
-	return traffic.AwaitOrWarn(ctx, r.target.Cluster, step)
+// awaitReady waits for the Services. Only the hard path disturbs the rest of what makes a cluster ready.
+func (r *reset) awaitReady(ctx context.Context, step status.Step) error {
+	c := r.target.Cluster
+	if err := c.Connect(ctx); err != nil {
+		return err
+	}
+	conditions := []ready.Condition{ready.Services(c)}
+	if r.isHard() {
+		conditions = ready.Conditions(c, c.Nodes(), time.Time{})
+	}
+
+	caused, remaining := ready.WaitExcept(ctx, step, r.from.NotReady, conditions...)
+	r.result.AlreadyBroken = remaining
+	return caused.Err(context.Cause(ctx))
 }
 
 // checkReadable returns an error if the saved Pod or Node objects are encrypted in etcd. A reset

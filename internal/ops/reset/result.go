@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 )
 
 // Result is the outcome of a reset.
@@ -39,6 +40,7 @@ type Result struct {
 	Restarted []string `json:"restarted,omitempty"`
 	Finished  []string `json:"finished,omitempty"`
 	Seconds   float64  `json:"seconds"`
+	outcome.Outcome
 }
 
 // VolumeResult says what a reset did with a volume's directory on a node.

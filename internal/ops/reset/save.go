@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/localvolume"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -64,8 +65,13 @@ func Save(ctx context.Context, env *cluster.Env, opt SaveOptions) (*Info, error)
 	} else if exists && name != Default && !opt.Force {
 		return nil, failure.New(fmt.Sprintf("checkpoint %q already exists", name), failure.Exit(failure.CodeUsage), failure.Hint("choose another name, or replace it with --force"))
 	}
+	if err := t.Connect(ctx); err != nil {
+		return nil, err
+	}
+
 	done := env.Reporter.Start("Saving checkpoint "+name, 0)
-	info, err := t.save(ctx, Info{Name: name, Replaced: name == Created})
+	notReady := ready.Survey(ctx, ready.Conditions(t.Cluster, t.Nodes(), time.Time{})...)
+	info, err := t.save(ctx, Info{Name: name, Replaced: name == Created, NotReady: notReady})
 	if err == nil {
 		err = t.remove(ctx, t.holders()[1:], name)
 	}

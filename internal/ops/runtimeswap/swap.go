@@ -15,7 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/clusterimages"
 	"github.com/kluster-project/kluster/internal/ops/load"
-	"github.com/kluster-project/kluster/internal/ops/workload"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -65,8 +65,8 @@ type Swapped struct {
 	Notes []string `json:"notes,omitempty"`
 	// Deprecations lists the warnings of the node's containerd before the swap.
 	Deprecations []Deprecation `json:"deprecations,omitempty"`
-	// Verdict covers the whole command, so it is the same for all nodes.
-	Verdict *workload.Verdict `json:"verdict,omitempty"`
+	// Outcome covers the whole command, so it is the same for all nodes.
+	outcome.Outcome
 }
 
 // swap is the state of swapping one node's runtime.
@@ -145,14 +145,14 @@ func (s *swap) turn() change.Turn[*swap] {
 }
 
 // Run swaps the container runtime of nodes, one at a time, and waits for the workloads. A broken
-// workload is in the verdict, and is not an error.
+// workload is in the outcome, and is not an error.
 //
 // If a swap fails, that node is rolled back and the remaining nodes are left unchanged. Run returns
 // the results of the finished nodes even on error. So does a dry run of a swap that would be refused.
-func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *workload.Verdict, error) {
+func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, outcome.Outcome, error) {
 	to, err := opt.target()
 	if err != nil {
-		return nil, nil, &cluster.InputError{Err: err}
+		return nil, outcome.Outcome{}, &cluster.InputError{Err: err}
 	}
 	r := &run{env: env, opt: opt, target: to}
 	how := change.Options{
@@ -161,15 +161,15 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, *worklo
 	}
 	if opt.DryRun {
 		planned, err := dryRun(ctx, env, how, opt, to)
-		return planned, nil, err
+		return planned, outcome.Outcome{}, err
 	}
 
-	verdict, err := change.Run(ctx, env, how, r.swapAll)
+	o, err := change.Run(ctx, env, how, r.swapAll)
 	r.donors.close()
-	if verdict != nil {
+	if o.Verdict != nil {
 		err = wait.CauseOr(ctx, err)
 	}
-	return r.results(verdict), verdict, err
+	return r.results(o), o, err
 }
 
 // run is the state of one command.
@@ -188,13 +188,13 @@ type run struct {
 	took []time.Duration
 }
 
-func (r *run) results(verdict *workload.Verdict) []Swapped {
+func (r *run) results(o outcome.Outcome) []Swapped {
 	var results []Swapped
 	for i, duration := range r.took {
 		result := r.swaps[i].result()
 		result.Swapped = r.swaps[i].isDue()
 		result.Seconds = duration.Seconds()
-		result.Verdict = verdict
+		result.Outcome = o
 
 		earlier, isRecovered := xslices.Find(r.recovered, r.swaps[i].isDoneBy)
 		if isRecovered {

@@ -11,7 +11,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/change"
-	"github.com/kluster-project/kluster/internal/ops/workload"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 )
 
@@ -38,25 +38,25 @@ type Upgraded struct {
 	To       string  `json:"to"`
 	Upgraded bool    `json:"upgraded"` // false if the node already ran the target version
 	Seconds  float64 `json:"seconds"`
-	// Verdict covers the whole command, so it is the same for all nodes.
-	Verdict *workload.Verdict `json:"verdict,omitempty"`
+	// Outcome covers the whole command, so it is the same for all nodes.
+	outcome.Outcome
 }
 
 // Run upgrades all nodes of a cluster, control planes first. If the first control plane of an HA
 // cluster fails, it is rolled back. After any other failure, or if the process is killed, calling
 // Run again resumes the upgrade. Run returns the results of the finished nodes even on error.
-func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, *workload.Verdict, error) {
+func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Upgraded, outcome.Outcome, error) {
 	r := &run{opt: opt}
 	defer r.close()
-	verdict, err := change.Run(ctx, env, change.Options{
+	o, err := change.Run(ctx, env, change.Options{
 		Kind: changespec.Upgrade, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout,
 		Watch: opt.Watch, Check: opt.Check, Prepare: r.prepare,
 	}, r.upgradeAll)
 
 	for i := range r.done {
-		r.done[i].Verdict = verdict
+		r.done[i].Outcome = o
 	}
-	return r.done, verdict, err
+	return r.done, o, err
 }
 
 // run is the state of one command.

@@ -10,10 +10,11 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/provider"
 )
 
@@ -32,6 +33,8 @@ type Options struct {
 	Watch time.Duration
 	// Inherited is what an earlier command has left to confirm.
 	Inherited Baseline
+	// Removing names the nodes whose pods should move, even if the nodes are down.
+	Removing []string
 }
 
 // Check follows the workloads of a cluster through one command. It is not safe for concurrent use.
@@ -50,7 +53,7 @@ type Check struct {
 
 func newCheck(ctx context.Context, opened *cluster.Cluster, opt Options, timeout time.Duration) *Check {
 	opt.Watch = max(opt.Watch, DefaultWatch)
-	c := &Check{cluster: opened, opt: opt, judge: newJudge(opt), err: opened.Connect(ctx)}
+	c := &Check{cluster: opened, opt: opt, judge: newJudge(opt, opened.IsDown), err: opened.Connect(ctx)}
 	c.clockAhead = provider.ClockAhead(ctx, opened.Provider)
 	if c.err == nil {
 		c.readBefore(ctx, timeout)
@@ -90,6 +93,9 @@ func Begin(ctx context.Context, opened *cluster.Cluster, opt Options) *Check {
 
 	before := c.Before()
 	c.judge.expected = expectations(before, before.at, func(pod *corev1.Pod) bool {
+		if opened.IsDown(pod.Spec.NodeName) && !slices.Contains(opt.Removing, pod.Spec.NodeName) {
+			return false
+		}
 		return before.works(pod, opt.Trial) || opt.Trial && before.isProving(pod, began)
 	})
 	c.measureBefore(ctx)
@@ -145,7 +151,7 @@ func BeginAfter(ctx context.Context, opened *cluster.Cluster, opt Options, since
 		if back, wasDown := since[pod.Spec.NodeName]; wasDown {
 			return workedUntil(pod, back.Add(c.clockAhead).Truncate(time.Second))
 		}
-		return pod.CreationTimestamp.Time.Before(began) && before.works(pod, false)
+		return !opened.IsDown(pod.Spec.NodeName) && pod.CreationTimestamp.Time.Before(began) && before.works(pod, false)
 	})
 	return c
 }
@@ -166,6 +172,22 @@ func (c *Check) RestartedAt(node string, at time.Time) {
 	c.judge.advance(at)
 }
 
+// Discard stops expecting the matching pods back, because the user has accepted their loss.
+func (c *Check) Discard(matches func(*corev1.Pod) bool) {
+	for ref, e := range c.judge.expected {
+		lost := len(xslices.Filter(e.pods, matches))
+		e.pods = slices.DeleteFunc(e.pods, matches)
+		e.Ready -= lost
+		if lost > 0 && e.Ready <= 0 {
+			delete(c.judge.expected, ref)
+			c.judge.discarded.Insert(ref)
+		}
+	}
+}
+
+// HasBaseline is false if the workloads could not be read before the change.
+func (c *Check) HasBaseline() bool { return c.err == nil }
+
 // IsBroken implements drain.Drain.IsBroken. Once ctx has timed out, no evidence is needed.
 func (c *Check) IsBroken(ctx context.Context, pods []corev1.Pod) bool {
 	isOver := hasTimedOut(ctx)
@@ -181,38 +203,19 @@ func (c *Check) IsBroken(ctx context.Context, pods []corev1.Pod) bool {
 	})
 }
 
-// Await waits until each workload is back or has failed, at most for timeout.
-func (c *Check) Await(ctx context.Context, timeout time.Duration) *Verdict {
+// Await waits until each workload is back or has failed, at most for timeout. before has the problems that
+// the cluster already had.
+func (c *Check) Await(ctx context.Context, timeout time.Duration, before ready.Problems) *Verdict {
 	if c.opt.Trial {
 		timeout += c.opt.Watch
 	}
 	step := c.cluster.Reporter.Step("Waiting for workloads", 0)
-	verdict := c.conclude(ctx, timeout, step)
+	w := &waiter{Check: c, step: step, isFinal: c.judge.isFinal, skipsServices: before.Has(ready.KindServices, "")}
+	verdict := w.conclude(ctx, timeout)
 	if verdict.Ready {
 		step.End(nil)
 	} else {
 		step.End(errors.New(verdict.summary()))
-	}
-	return verdict
-}
-
-func (c *Check) conclude(ctx context.Context, timeout time.Duration, step status.Step) *Verdict {
-	w := &waiter{Check: c, step: step, isFinal: c.judge.isFinal}
-	err := w.wait(ctx, timeout)
-	if hasTimedOut(ctx) && w.last.State != nil {
-		ctx, err = context.WithoutCancel(ctx), nil
-	}
-	if err = wait.CauseOr(ctx, err); err != nil {
-		return &Verdict{Broken: []Broken{}, Error: err.Error(), Trial: c.opt.Trial}
-	}
-
-	verdict := c.verdictOf(ctx, w.last, w.logs)
-	switch {
-	case w.trafficErr == nil:
-	case verdict.Ready:
-		verdict.Ready, verdict.Error = false, "requests to Services may fail: "+w.trafficErr.Error()
-	default: // a broken workload, such as kube-proxy, may be the reason
-		c.cluster.Reporter.Note("warning: requests to Services may fail: %v", w.trafficErr)
 	}
 	return verdict
 }

@@ -32,10 +32,10 @@
 //     silence that is no longer than their interval. kluster reads the logs of two pods per workload.
 //
 // If the PodDisruptionBudget of a workload blocks the next drain until the workload has failed or the time is
-// up, the command stops there with the verdict. It exits with status 4, or 3 with --exit-code.
+// up, the command stops there with the verdict. It exits with status 3, or 4 with --exit-code=false.
 //
-// A cluster that is created from a snapshot gives its pods until --timeout, and then fails. A pod that is
-// missing, cannot be scheduled or has failed for good only causes a warning.
+// A cluster that is created from a snapshot gives its pods until --timeout, unless they are missing, cannot be
+// scheduled or have failed for good.
 //
 // # From one command to the next
 //

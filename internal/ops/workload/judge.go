@@ -34,6 +34,10 @@ type judge struct {
 	before   *State
 	expected map[Ref]*expectation
 	changed  sets.Set[string]
+	// discarded holds the workloads whose pods the user has given up.
+	discarded sets.Set[Ref]
+	// isDown reports whether a node is stopped or paused. The statuses of its pods are stale then.
+	isDown func(node string) bool
 	// restarted holds the time at which each node had no containers. Older pod statuses are outdated.
 	restarted map[string]time.Time
 	// progress is the last time at which something happened that a failing pod may have waited for.
@@ -46,9 +50,10 @@ type judge struct {
 	compared map[types.UID]comparison
 }
 
-func newJudge(opt Options) *judge {
+func newJudge(opt Options, isDown func(node string) bool) *judge {
 	return &judge{
 		isTrial: opt.Trial, watch: opt.Watch, before: &State{}, changed: sets.New[string](),
+		discarded: sets.New[Ref](), isDown: isDown,
 		expected: map[Ref]*expectation{}, restarted: map[string]time.Time{}, recovered: sets.New[types.UID](),
 		firstReady: map[types.UID]time.Time{}, compared: map[types.UID]comparison{},
 	}
@@ -121,6 +126,7 @@ func (j *judge) standingOf(ref Ref, now *State) standing {
 	isWatched := j.isTrial || !now.IsSystem(ref)
 	for _, pod := range now.Pods(ref) {
 		switch {
+		case j.isDown(pod.Spec.NodeName):
 		case !j.isReady(pod) || j.compared[pod.UID].fault != "":
 			s.down = append(s.down, pod)
 		case isWatched && j.isYoung(pod, j.expected[ref], now.at):

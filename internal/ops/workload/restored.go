@@ -2,11 +2,7 @@ package workload
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"math"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -19,16 +15,17 @@ import (
 // unschedulablePatience exceeds the ten seconds that the scheduler may take to retry after a change in the cluster.
 const unschedulablePatience = 15 * time.Second
 
+const forever = 100 * 365 * 24 * time.Hour
+
 // Saved holds the pods that were Ready in a snapshot, with their statuses at that time.
 type Saved struct {
 	Pods []corev1.Pod
 	At   time.Time
 }
 
-// AwaitRestored waits until the workloads of a snapshot work in the cluster that was created from it. An
-// error fails the command, so a pod that can run has time until ctx ends. Pods that cannot be
-// scheduled, have failed for good or are missing only cause a warning.
-func AwaitRestored(ctx context.Context, opened *cluster.Cluster, saved Saved, step status.Step) error {
+// AwaitRestored waits until the workloads of a snapshot work in the cluster that was created from it. A pod that
+// can run has time until ctx ends.
+func AwaitRestored(ctx context.Context, opened *cluster.Cluster, saved Saved, step status.Step) *Verdict {
 	c := newCheck(ctx, opened, Options{}, apiTimeout)
 	before := c.Before()
 	before.setPods(saved.Pods)
@@ -36,31 +33,7 @@ func AwaitRestored(ctx context.Context, opened *cluster.Cluster, saved Saved, st
 	c.judge.expected = expectations(before, before.at, func(pod *corev1.Pod) bool { return before.works(pod, false) })
 
 	w := &waiter{Check: c, step: step, isFinal: c.judge.isRestored}
-	err := w.wait(ctx, math.MaxInt64)
-	switch {
-	case err == nil:
-	case w.last.State == nil || errors.Is(ctx.Err(), context.Canceled) && !hasTimedOut(ctx):
-		return err
-	default:
-		broken := c.verdictOf(context.WithoutCancel(ctx), w.last, logFindings{}).Broken
-		return fmt.Errorf("%w: %s", err, strings.Join(xslices.Map(broken, Broken.describe), "; "))
-	}
-
-	for _, b := range c.verdictOf(ctx, w.last, logFindings{}).Broken {
-		step.Note("warning: %s", b.describe())
-	}
-	if w.trafficErr != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		step.Note("warning: requests to Services may fail: %v", w.trafficErr)
-		return nil
-	}
-	return context.Cause(ctx)
-}
-
-func (b Broken) describe() string {
-	if b.Line == "" {
-		return fmt.Sprintf("%s: %s", b.Ref, b.Cause)
-	}
-	return fmt.Sprintf("%s: %s, log: %s", b.Ref, b.Cause, b.Line)
+	return w.conclude(ctx, forever)
 }
 
 // isRestored is like isFinal, but never gives up on a pod that has a node.

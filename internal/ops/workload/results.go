@@ -14,6 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 // This file turns the last look into a Verdict.
@@ -27,8 +28,7 @@ func (c *Check) verdictOf(ctx context.Context, l look, logs logFindings) *Verdic
 	v := &Verdict{Broken: []Broken{}, Warnings: logs.warnings, NotChecked: logs.unread, Trial: c.opt.Trial, Watch: c.opt.Watch}
 	results := map[Ref]Result{}
 	for _, ref := range l.all() {
-		reason, isIdle := c.judge.whyUnexpected(ref, l.State)
-		results[ref] = Result{Ref: ref, Status: StatusNotTested, Reason: reason, Idle: isIdle}
+		results[ref] = c.judge.untested(ref, l.State)
 	}
 	c.judge.addStandings(v, results, l)
 	c.judge.addRuns(v, results, l)
@@ -52,22 +52,31 @@ func (c *Check) verdictOf(ctx context.Context, l look, logs logFindings) *Verdic
 	return v
 }
 
-// whyUnexpected says why a workload has no expectation, or needs no pods.
-func (j *judge) whyUnexpected(ref Ref, now *State) (reason string, isIdle bool) {
+// untested returns the result of a workload that has no expectation, or needs no pods.
+func (j *judge) untested(ref Ref, now *State) Result {
+	r := Result{Ref: ref, Status: StatusNotTested, Idle: true}
 	hasNoPods := len(now.Pods(ref)) == 0
 	switch {
 	case ref.Kind == kindDaemonSet && now.controllers[ref].replicas == 0:
-		return "it selects no node", true
+		r.Reason = "it selects no node"
 	case ref.hasReplicas() && now.controllers[ref].replicas == 0:
-		return "it is scaled to zero", true
+		r.Reason = "it is scaled to zero"
+	case j.discarded.Has(ref):
+		r.Reason = "its data was deleted with its node, as requested"
 	case j.before.identityOf(ref) == "":
-		return "it was created during the change", false
+		r.Reason = "it was created during the change"
+		r.Idle = false
 	case ref.isBatch() && j.before.isFailing(ref):
-		return "it was failing before the change" + whyUnready(j.before.Pods(ref)), ref.Kind == kindJob && hasNoPods
+		r.Reason = "it was failing before the change" + whyUnready(j.before.Pods(ref))
+		r.Idle = ref.Kind == kindJob && hasNoPods
 	case ref.isBatch(), !ref.hasReplicas() && hasNoPods:
-		return "it has finished", true
+		r.Reason = "it has finished"
+	default:
+		r.Reason = "it was not ready before the change" + whyUnready(j.before.Pods(ref))
+		r.Idle = false
+		r.staysUnready = !slices.ContainsFunc(now.Pods(ref), readiness.PodReady)
 	}
-	return "it was not ready before the change" + whyUnready(j.before.Pods(ref)), false
+	return r
 }
 
 // whyUnready returns a suffix for a reason. It leaves out the kubelet's messages, which may quote secrets.

@@ -4,6 +4,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 )
 
 // Verdict says what a change has done to the workloads.
@@ -35,7 +38,7 @@ type Verdict struct {
 	Trial bool `json:"-"`
 	// Watch is how long the working pods of a trial have stayed Ready.
 	Watch time.Duration `json:"-"`
-	// Strict makes warnings and untested workloads fail the verdict.
+	// Strict makes Report name the untested workloads, as it does for a trial.
 	Strict bool `json:"-"`
 }
 
@@ -60,6 +63,8 @@ type Result struct {
 	Idle bool `json:"idle,omitempty"`
 	// WasBroken is true if an earlier swap or upgrade broke it.
 	WasBroken bool `json:"wasBroken,omitempty"`
+
+	staysUnready bool
 }
 
 // Warning describes a workload that is not broken, but behaves differently since the change.
@@ -83,16 +88,29 @@ type UserCheck struct {
 	Evidence string `json:"evidence,omitempty"`
 }
 
-// Fails reports whether --exit-code gives status 3: a workload is broken, the workloads could not be
-// checked, nothing was tested, or the user's check failed.
-func (v *Verdict) Fails() bool {
-	if v == nil {
-		return false
+// HasDoubts reports whether a workload has a warning, or was not fully tested.
+func (v *Verdict) HasDoubts() bool {
+	return len(v.Warnings)+len(v.NotChecked)+len(withStatus(v.users(), StatusNotTested)) > 0
+}
+
+// BrokenText names the broken workloads.
+func (v *Verdict) BrokenText() string {
+	verb := " are broken"
+	if len(v.Broken) == 1 {
+		verb = " is broken"
 	}
-	if v.Strict && len(v.Warnings)+len(v.NotChecked)+len(withStatus(v.users(), StatusNotTested)) > 0 {
-		return true
+	return names(xslices.Map(v.Broken, func(b Broken) Ref { return b.Ref })) + verb
+}
+
+// AlreadyBroken returns the workloads that were not ready before the change, and still are not.
+func (v *Verdict) AlreadyBroken() ready.Problems {
+	var problems ready.Problems
+	for _, r := range v.All {
+		if r.staysUnready {
+			problems = append(problems, ready.Problem{Kind: ready.KindWorkload, Subject: r.String(), Reason: r.String()})
+		}
 	}
-	return !v.Ready || v.NothingTested || v.Check != nil && !v.Check.Passed
+	return problems
 }
 
 // Broken is a workload that has fewer working pods than before, or whose runs fail.

@@ -9,7 +9,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/cluster/traffic"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 )
 
 const (
@@ -77,9 +77,10 @@ type waiter struct {
 
 	last look
 	// routed is when requests reached the Ready pods, or zero if a workload has been down since.
-	routed     time.Time
-	trafficErr error
-	logs       logFindings
+	routed time.Time
+	// skipsServices is true if requests did not reach the pods before, or have failed to.
+	skipsServices bool
+	logs          logFindings
 }
 
 // wait looks until the verdict is certain, or timeout has passed.
@@ -106,7 +107,7 @@ func (w *waiter) wait(ctx context.Context, timeout time.Duration) error {
 		case !isFinal && slices.ContainsFunc(l.standings, standing.isDown):
 			w.routed = time.Time{}
 		case w.routed.IsZero(): // meanwhile, young containers gain their uptime
-			w.awaitTraffic(ctx)
+			w.awaitServices(ctx, deadline)
 		}
 		if isFinal && w.readComplaints(ctx) {
 			return nil
@@ -122,10 +123,17 @@ func (w *waiter) wait(ctx context.Context, timeout time.Duration) error {
 	}
 }
 
-// awaitTraffic waits until requests reach the Ready pods. It does not try again after a failure.
-func (w *waiter) awaitTraffic(ctx context.Context) {
-	if w.trafficErr == nil {
-		w.trafficErr = traffic.Await(ctx, w.cluster, w.step)
+// awaitServices waits until requests reach the Ready pods, because their errors count only from then on. The
+// command's last wait reports a failure.
+func (w *waiter) awaitServices(ctx context.Context, deadline time.Time) {
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	if slices.ContainsFunc(w.last.standings, standing.isDown) { // such as kube-proxy
+		ctx, cancel = context.WithTimeout(ctx, ready.SettleTime)
+		defer cancel()
+	}
+	if !w.skipsServices {
+		w.skipsServices = len(ready.Wait(ctx, w.step, ready.Services(w.cluster))) > 0
 	}
 	w.routed = w.now()
 }
@@ -173,4 +181,16 @@ func (w *waiter) describeWait(s standing) string {
 		}
 	}
 	return " is still starting"
+}
+
+// conclude waits, and judges the last look even after a timeout.
+func (w *waiter) conclude(ctx context.Context, timeout time.Duration) *Verdict {
+	err := w.wait(ctx, timeout)
+	if hasTimedOut(ctx) && w.last.State != nil {
+		ctx, err = context.WithoutCancel(ctx), nil
+	}
+	if err = wait.CauseOr(ctx, err); err != nil {
+		return &Verdict{Broken: []Broken{}, Error: err.Error(), Trial: w.opt.Trial}
+	}
+	return w.verdictOf(ctx, w.last, w.logs)
 }

@@ -70,23 +70,22 @@ type Verdict int
 
 // The values of Verdict.
 const (
-	NoVerdict      Verdict = iota
-	PrintsVerdict          // as its last lines
-	ReturnsVerdict         // for its caller to print
-	StoresBaseline         // for the verdict of the next start
+	NoVerdict Verdict = iota
+	GivesVerdict
+	StoresBaseline // for the verdict of the next start
 )
 
 // The table.
 var (
 	Swap = Kind{
 		Name: "swap", Command: "runtime swap", Needs: NeedsAPI, Nodes: Restarts,
-		Verdict: ReturnsVerdict, Drains: true, Trial: true,
+		Verdict: GivesVerdict, Drains: true, Trial: true,
 		Doing: "the container runtimes of cluster %q are being swapped",
 		End:   "the node being swapped reverts to its old runtime",
 	}
 	Upgrade = Kind{
 		Name: "upgrade", Command: "upgrade", Needs: NeedsAPI, Nodes: Restarts,
-		Verdict: ReturnsVerdict, Drains: true, Trial: true,
+		Verdict: GivesVerdict, Drains: true, Trial: true,
 		Doing: "cluster %q is being upgraded", End: "rerunning the command resumes the upgrade",
 	}
 	Add = Kind{
@@ -94,16 +93,16 @@ var (
 		Doing: "nodes are being added to cluster %q", End: "the new nodes are removed",
 	}
 	Remove = Kind{
-		Name: "remove", Command: "node remove", Needs: NeedsNodes, Nodes: Removes, Verdict: ReturnsVerdict, Drains: true,
+		Name: "remove", Command: "node remove", Needs: NeedsNodes, Nodes: Removes, Verdict: GivesVerdict, Drains: true,
 		Doing: "nodes are being removed from cluster %q", End: "rerunning the command resumes the removal",
 	}
 	Certs = Kind{
-		Name: "certs", Command: "certs renew", Needs: NeedsNodes, Nodes: Restarts, Verdict: PrintsVerdict,
+		Name: "certs", Command: "certs renew", Needs: NeedsNodes, Nodes: Restarts, Verdict: GivesVerdict,
 		Doing: "the certificates of cluster %q are being renewed",
 		End:   "rerunning the command renews the remaining certificates",
 	}
 	Component = Kind{
-		Name: "component", Command: "component", Needs: NeedsNodes, Nodes: Restarts, Verdict: PrintsVerdict,
+		Name: "component", Command: "component", Needs: NeedsNodes, Nodes: Restarts, Verdict: GivesVerdict,
 		Doing: "components of cluster %q are being replaced", End: "the node being changed is rolled back",
 	}
 	Debug = Kind{
@@ -148,7 +147,7 @@ var All = []Kind{
 func power(name string, needs Needs, effect Effect, done, end string) Kind {
 	return Kind{
 		Name: name, Command: name, Needs: needs, Nodes: effect, Yields: true, LockIsOptional: true,
-		Recovers: AfterStart, Verdict: PrintsVerdict,
+		Recovers: AfterStart, Verdict: GivesVerdict,
 		Doing: "machines of cluster %q are being " + done, End: end,
 	}
 }

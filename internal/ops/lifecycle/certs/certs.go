@@ -16,8 +16,10 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/certexpiry"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
@@ -43,6 +45,7 @@ type Renewed struct {
 	Expires time.Time `json:"expires"` // the earliest expiry of any certificate
 	// Kubeconfigs are the files that were updated.
 	Kubeconfigs []string `json:"kubeconfigs"`
+	outcome.Outcome
 }
 
 type renewal struct {
@@ -73,7 +76,7 @@ var plan = []steps.Step[*renewal]{
 func Renew(ctx context.Context, env *cluster.Env, opt Options) (*Renewed, error) {
 	r := &renewal{opt: opt, result: Renewed{Cluster: opt.Cluster, Kubeconfigs: []string{}}}
 	how := change.Options{Kind: changespec.Certs, Cluster: opt.Cluster, Force: opt.Force, Timeout: opt.Timeout}
-	_, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) error {
+	o, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) error {
 		ctx, cancel := c.Limit(ctx)
 		defer cancel()
 		r.Change = c
@@ -82,6 +85,7 @@ func Renew(ctx context.Context, env *cluster.Env, opt Options) (*Renewed, error)
 	if err != nil {
 		return nil, err
 	}
+	r.result.Outcome = o
 	r.result.Expires = certexpiry.First(ctx, apiservers.MachinesIn(r.nodes)).At
 	return &r.result, nil
 }
@@ -150,6 +154,9 @@ func (r *renewal) updateKubeconfigs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.Client, r.Dynamic, err = r.Clients(conf); err != nil { // the old certificate may have expired
+		return err
+	}
 	entry, err := kubeconfig.Parse(conf)
 	if err != nil {
 		return err
@@ -208,12 +215,14 @@ func (r *renewal) restartControlPlanes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		began := time.Now()
 		if err := n.Script(ctx, stopStaticPods, provider.Command{Args: runtime.CrictlCommand}); err != nil {
 			return fmt.Errorf("restarting the control plane of %s: %w", n.Name, err)
 		}
-		if err := apiservers.WaitOwnAPI(ctx, n.Node, nil); err != nil {
+		if err := ready.Await(ctx, status.Discard, ready.APIServer(n.Node)); err != nil {
 			return err
 		}
+		ready.ReleaseLeases(ctx, r.Change.Cluster, n.Node, began, ready.Elected...)
 	}
 	return nil
 }
@@ -226,7 +235,6 @@ func (r *renewal) restartKubelets(ctx context.Context) error {
 
 func (r *renewal) awaitRecovery(ctx context.Context, step status.Step) error {
 	if lb, found := xslices.Find(r.Machines, cluster.Node.IsLoadBalancer); found && !lb.IsRunning() {
-		step.Note("warning: cannot wait for nodes without the load balancer; start it: kluster node start %s", lb.Name)
 		r.Workloads = nil
 		return status.Skip("the load balancer is not running")
 	}

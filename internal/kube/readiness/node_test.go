@@ -1,4 +1,4 @@
-package apicall
+package readiness
 
 import (
 	"testing"
@@ -25,7 +25,7 @@ func TestNotReady(t *testing.T) {
 		"tainted by a user": {corev1.Node{Spec: tainted("team"), Status: corev1.NodeStatus{Conditions: ready}}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := NotReady(&c.node); got != c.want {
+			if got := NodeNotReady(&c.node); got != c.want {
 				t.Errorf("notReady: %q, want %q", got, c.want)
 			}
 		})

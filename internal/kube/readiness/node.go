@@ -1,0 +1,34 @@
+package readiness
+
+import (
+	"cmp"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// NodeCondition returns a node's Ready condition, which has no status until the kubelet has posted one.
+func NodeCondition(node *corev1.Node) corev1.NodeCondition {
+	for _, condition := range node.Status.Conditions {
+		if condition.Type == corev1.NodeReady {
+			return condition
+		}
+	}
+	return corev1.NodeCondition{Message: "no status yet"}
+}
+
+// NodeSaysReady reports whether a node's Ready condition is true. It ignores the node's taints.
+func NodeSaysReady(node *corev1.Node) bool { return NodeCondition(node).Status == corev1.ConditionTrue }
+
+// NodeNotReady returns the reason why a node cannot accept pods yet, or "" if it can. Even a Ready node
+// cannot accept pods until the controller manager removes its not-ready taint.
+func NodeNotReady(node *corev1.Node) string {
+	if !NodeSaysReady(node) {
+		return cmp.Or(NodeCondition(node).Message, "not Ready")
+	}
+	for _, taint := range node.Spec.Taints {
+		if taint.Key == corev1.TaintNodeNotReady || taint.Key == corev1.TaintNodeUnreachable {
+			return "Ready, but still has the taint " + taint.Key
+		}
+	}
+	return ""
+}
