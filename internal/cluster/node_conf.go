@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -116,3 +117,9 @@ const PullSecrets = "/var/lib/kubelet/config.json"
 
 // AdminConf is the path of kubeadm's admin kubeconfig on every control plane.
 const AdminConf = nodespec.AdminConf
+
+// Record reads the configuration that the cluster was created with from a control plane node. The first
+// releases did not store it, so the error may be provider.ErrNotFound.
+func (n Node) Record(ctx context.Context) (clusterconfig.Record, error) {
+	return ReadJSON[clusterconfig.Record](ctx, n, nodespec.RecordFile, "the cluster's configuration on "+n.Name)
+}

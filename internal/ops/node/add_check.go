@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -41,7 +42,7 @@ type clusterDocs struct {
 // check verifies that the nodes can be added and chooses their image, names and addresses. It runs
 // under the cluster lock, so the results stay valid.
 func (a *addition) check(ctx context.Context) error {
-	return steps.InOrder(ctx, a.inspectMachines, a.inspectCluster, a.chooseImage, a.chooseNodes, a.checkEtcd)
+	return steps.InOrder(ctx, a.inspectMachines, a.readPatches, a.inspectCluster, a.chooseImage, a.chooseNodes, a.checkEtcd)
 }
 
 // inspectMachines finds a running control plane to use as the template for the new nodes.
@@ -74,6 +75,17 @@ func (a *addition) inspectMachines(ctx context.Context) (err error) {
 	a.batch.Cfg.KubeadmDefaults = nodeConf.KubeadmDefaults
 	a.batch.Cfg.Networking = clusterconfig.Networking{PodSubnets: nodeConf.PodSubnets, ServiceSubnets: nodeConf.ServiceSubnets, CNI: nodeConf.CNI}
 	return nil
+}
+
+// readPatches takes the patches of the whole cluster from its stored configuration.
+func (a *addition) readPatches(ctx context.Context) error {
+	record, err := a.source.Record(ctx)
+	if errors.Is(err, provider.ErrNotFound) { // the first releases stored only each node's containerd patches
+		record.Patches.Containerd = a.source.NodeConf.RuntimePatches
+		err = nil
+	}
+	a.batch.Cfg.Patches = record.Patches
+	return err
 }
 
 // inspectCluster reads the cluster's configuration and nodes from the API.
@@ -131,7 +143,7 @@ func (a *addition) chooseImage(ctx context.Context) error {
 	if err != nil {
 		return &cluster.InputError{Err: failure.With(fmt.Errorf("image %q: %w", ref, err), failure.Hint("use --image to choose an image with that runtime; kluster get images lists the available images"))}
 	}
-	if err := nodeimages.CheckPatches(a.withCommonPatches(nodespec.Node{}), ref, m); err != nil {
+	if err := nodeimages.CheckPatches(a.batch.Cfg.WithRuntimePatches(nodespec.Node{}, want), ref, m); err != nil {
 		return err
 	}
 	if err := a.checkVersion(m.Kubernetes); err != nil {

@@ -15,23 +15,20 @@ import (
 func patchedCluster(t *testing.T) *growing {
 	t.Helper()
 	g := grow(t, 3)
-	for i, machine := range g.controlPlanes(t) {
-		conf, err := machine.Config(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		patches := []string{"all"}
-		if i == 0 {
-			patches = append(patches, "own")
-		}
-		conf.DockerPatches, conf.CRIOPatches = patches, patches
-		if err := g.Fake.WriteFile(machine.Name, nodespec.NodeFile, encode.JSON(conf)); err != nil {
+	own := clusterconfig.Patches{Docker: []string{"own"}, CRIO: []string{"own"}}
+	record := clusterconfig.Record{
+		Patches: clusterconfig.Patches{Docker: []string{"all"}, CRIO: []string{"all"}, Kubeadm: []string{joinPatch}},
+		Nodes:   []clusterconfig.RecordedNode{{Name: "c-control-plane-1", Patches: own}},
+	}
+	for _, machine := range g.controlPlanes(t) {
+		if err := g.Fake.WriteFile(machine.Name, nodespec.RecordFile, encode.JSON(record)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	return g
 }
+
+const joinPatch = "{kind: JoinConfiguration, nodeRegistration: {kubeletExtraArgs: {max-pods: '33'}}}"
 
 func holdImage(t *testing.T, g *growing, appliesPatches bool) string {
 	t.Helper()
@@ -43,7 +40,7 @@ func holdImage(t *testing.T, g *growing, appliesPatches bool) string {
 	return image
 }
 
-func TestAddedNodeGetsTheCommonPatches(t *testing.T) {
+func TestAddedNodeGetsTheClustersPatches(t *testing.T) {
 	g := patchedCluster(t)
 
 	added, err := g.add(t.Context(), AddOptions{Image: holdImage(t, g, true)})
@@ -55,6 +52,10 @@ func TestAddedNodeGetsTheCommonPatches(t *testing.T) {
 	want := []string{"all"}
 	if err != nil || !slices.Equal(conf.DockerPatches, want) || !slices.Equal(conf.CRIOPatches, want) {
 		t.Errorf("got %q, %q, %v, want %q for both", conf.DockerPatches, conf.CRIOPatches, err, want)
+	}
+	flags, err := g.Fake.ReadFile(added.Nodes[0].Name, "/var/lib/kubelet/kubeadm-flags.env")
+	if err != nil || !strings.Contains(string(flags), "--max-pods=33") {
+		t.Errorf("got the kubelet flags %s, %v, want the one of the JoinConfiguration patch", flags, err)
 	}
 }
 

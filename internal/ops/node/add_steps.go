@@ -40,11 +40,20 @@ func (a *addition) collect(ctx context.Context) (err error) {
 			Cluster: a.cluster.config, Kubelet: a.cluster.kubelet, Kubernetes: a.batch.Cfg.KubernetesVersion,
 			Node: n, Addrs: a.placed.Addrs[n.Name], DualStack: len(a.batch.Cfg.Networking.PodSubnets) > 1, Runtime: runtime, CA: a.rendered.CA.CACertificate(),
 			KubeadmDefaults: a.batch.Cfg.KubeadmDefaults, ProviderID: a.batch.ProviderID(host, n.Name),
+			Patches: a.batch.Cfg.Patches, CgroupVersion: host.CgroupVersion,
 		})
 		if err != nil {
 			return fmt.Errorf("node %s: %w", n.Name, err)
 		}
-		a.rendered.Kubeadm[n.Name], a.joins[n.Name] = part.Node, part.Join
+		if part.PatchDir != "" { // the existing control planes mount it
+			files, err := a.source.ReadTree(ctx, part.PatchDir)
+			if err != nil {
+				return fmt.Errorf("reading kubeadm's patches from %s: %w", a.source.Name, err)
+			}
+			part.Files = append(part.Files, files...)
+		}
+		a.rendered.Kubeadm[n.Name] = part.Node
+		a.joins[n.Name] = part.Join
 	}
 	return nil
 }
@@ -121,26 +130,7 @@ func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	if n.Role == nodespec.RoleControlPlane {
 		conf.APIServers = append(conf.APIServers, netip.AddrPortFrom(conf.Addrs[0], nodespec.APIServerPort).String())
 	}
-	return a.withCommonPatches(conf)
-}
-
-func (a *addition) withCommonPatches(conf nodespec.Node) nodespec.Node {
-	conf.RuntimePatches = common(a.existing, func(t nodespec.Node) []string { return t.RuntimePatches })
-	conf.RuntimePatchSources = common(a.existing, func(t nodespec.Node) []string { return t.RuntimePatchSources })
-	conf.RuntimeJSONPatches = common(a.existing, func(t nodespec.Node) []string { return t.RuntimeJSONPatches })
-	conf.DockerPatches = common(a.existing, func(t nodespec.Node) []string { return t.DockerPatches })
-	conf.CRIOPatches = common(a.existing, func(t nodespec.Node) []string { return t.CRIOPatches })
-	return conf
-}
-
-// common returns the runtime config patches that all nodes share. They are assumed to be
-// cluster-wide, so new nodes get them too.
-func common(nodes []apiservers.Member, of func(nodespec.Node) []string) []string {
-	all := slices.Clone(of(nodes[0].NodeConf))
-	for _, n := range nodes[1:] {
-		all = slices.DeleteFunc(all, func(text string) bool { return !slices.Contains(of(n.NodeConf), text) })
-	}
-	return all
+	return a.batch.Cfg.WithRuntimePatches(conf, n)
 }
 
 // bounded applies the timeout to a step, so that a hung container engine or node cannot keep the

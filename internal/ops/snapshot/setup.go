@@ -2,7 +2,6 @@ package snapshot
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -28,16 +27,14 @@ import (
 // readSetup reads the configuration and keys needed to recreate the nodes.
 func (s *saver) readSetup(ctx context.Context) error {
 	first := s.running[0]
-	text, err := first.ReadFile(ctx, nodespec.RecordFile)
+	record, err := first.Record(ctx)
 	if errors.Is(err, provider.ErrNotFound) {
 		return cluster.PreconditionError(fmt.Errorf("cluster %q was created by an older kluster version that did not record its configuration", s.opt.Cluster), "recreate the cluster with this version of kluster")
-	}
-	if err == nil {
-		err = json.Unmarshal(text, &s.setup.Config)
 	}
 	if err != nil {
 		return err
 	}
+	s.setup.Config = record
 	if err := s.readKeys(ctx, first.Node); err != nil {
 		return err
 	}

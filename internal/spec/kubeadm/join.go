@@ -20,6 +20,10 @@ type JoinInput struct {
 	// Kubernetes is the version of the node's binaries.
 	Kubernetes string
 	Node       clusterconfig.Node
+	// Patches are those of the whole cluster. Cluster and Kubelet already include theirs.
+	Patches clusterconfig.Patches
+	// CgroupVersion is as in Input.
+	CgroupVersion int
 	// ProviderID is the node's spec.providerID. It is optional.
 	ProviderID string
 	// Addrs are the node's static IPs, with the primary IP family first. DualStack is true if pods
@@ -39,6 +43,8 @@ type Joining struct {
 	// Join is the "kubeadm join" configuration file for a control plane node. The caller writes it
 	// when it is this node's turn, because control plane nodes join one at a time.
 	Join nodespec.File
+	// PatchDir is the directory with kubeadm's patches that Join names, or "".
+	PatchDir string
 }
 
 // Phases of "kubeadm join" that are skipped, and why.
@@ -77,23 +83,26 @@ func RenderJoin(in JoinInput) (Joining, error) {
 	out.Files = append(out.Files, r.kubeletFiles(reg, controlPlane)...)
 	if controlPlane {
 		out.Commands, out.Join = r.joinCommands(), r.joinFile(reg)
+		out.PatchDir = str(child(reg, "patches"), "directory")
 	}
 	return out, nil
 }
 
-// joinRenderer returns a renderer for an existing cluster's stored configuration, which already
-// includes any patches.
+// joinRenderer returns a renderer for an existing cluster's stored configuration.
 func joinRenderer(in JoinInput) (*renderer, error) {
 	r := &renderer{in: Input{
 		Cluster: &clusterconfig.Cluster{Nodes: []clusterconfig.Node{in.Node}, Networking: clusterconfig.Networking{IPFamily: "ipv4"}, KubeadmDefaults: in.KubeadmDefaults},
 		Addrs:   map[string][]netip.Addr{in.Node.Name: in.Addrs}, Runtimes: map[string]Runtime{in.Node.Name: in.Runtime}, CA: in.CA,
-		ProviderIDs: map[string]string{in.Node.Name: in.ProviderID},
+		ProviderIDs: map[string]string{in.Node.Name: in.ProviderID}, CgroupVersion: in.CgroupVersion,
 	}}
 	if in.DualStack {
 		r.in.Cluster.Networking.IPFamily = "dual"
 	}
 	var err error
 	if r.release, err = releaseOf(in.Kubernetes); err != nil {
+		return nil, err
+	}
+	if r.patches, err = parsePatches(in.Patches); err != nil {
 		return nil, err
 	}
 	for _, doc := range []struct {
