@@ -3,13 +3,16 @@ package runtimeswap
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
+	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 	"github.com/kluster-project/kluster/internal/ops/workload/containerenv"
 	"github.com/kluster-project/kluster/internal/spec/history"
@@ -99,4 +102,54 @@ func (m measurements) differences(ctx context.Context, ref workload.Ref, pod *co
 		LosesTun:     s.from.Features().Tun && !s.to.Features().Tun,
 	}
 	return containerenv.Compare(before.settings, after, unseen, line)
+}
+
+// mountChanges compares the mount tables of the working workloads. Each line names those that it concerns.
+func (m measurements) mountChanges(ctx context.Context, c *change.Change, verdict *workload.Verdict, swapped []*swap) []string {
+	working := xslices.Filter(verdict.All, func(r workload.Result) bool { return r.Status == workload.StatusWorking && m[r.Ref] != nil })
+	found := make([][]string, len(working))
+	var group errgroup.Group
+	group.SetLimit(parallelMeasurements)
+	for i, r := range working {
+		group.Go(func() error {
+			found[i] = m.mountChangesOf(ctx, r.Ref, c.Workloads.Latest().Pods(r.Ref), swapped)
+			return nil
+		})
+	}
+	_ = group.Wait()
+
+	affected := map[string][]string{}
+	for i, lines := range found {
+		for _, line := range xslices.Distinct(lines) {
+			affected[line] = append(affected[line], working[i].String())
+		}
+	}
+	const mostNames = 3
+	return xslices.Map(slices.Sorted(maps.Keys(affected)), func(line string) string {
+		return status.Few(affected[line], mostNames) + ": " + line
+	})
+}
+
+// mountChangesOf measures the running containers of one pod on a swapped node.
+func (m measurements) mountChangesOf(ctx context.Context, ref workload.Ref, pods []*corev1.Pod, swapped []*swap) []string {
+	for _, pod := range xslices.Filter(pods, readiness.PodReady) {
+		s, isSwapped := swapOf(pod, swapped)
+		if !isSwapped {
+			continue
+		}
+		var lines []string
+		for _, container := range history.Statuses(pod) {
+			before := m[ref][container.Name].settings
+			if before == nil || container.State.Running == nil {
+				continue
+			}
+			after, err := s.meter().Measure(ctx, pod, container)
+			if err != nil {
+				return []string{"cannot compare the mounts: " + err.Error()}
+			}
+			lines = append(lines, containerenv.CompareMounts(before, after)...)
+		}
+		return lines
+	}
+	return nil
 }

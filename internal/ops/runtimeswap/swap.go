@@ -174,14 +174,15 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) ([]Swapped, outcome
 
 // run is the state of one command.
 type run struct {
-	env    *cluster.Env
-	opt    Options
-	target target
-	swaps  []*swap
-	donors donors
-	survey *survey
-	pulls  map[string]*pull
-	before measurements
+	env     *cluster.Env
+	opt     Options
+	target  target
+	swaps   []*swap
+	donors  donors
+	survey  *survey
+	pulls   map[string]*pull
+	before  measurements
+	metrics podMetrics // before the swap
 	// recovered lists the nodes that an interrupted run has swapped.
 	recovered []*change.NodeChange
 	// took has an entry for each node that is finished.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -51,6 +52,10 @@ func (r *run) observe(ctx context.Context, c *change.Change) error {
 	})
 	group.Go(func() error {
 		r.before = measureAll(ctx, c.Workloads.Before(), r.swaps)
+		return nil
+	})
+	group.Go(func() error {
+		r.metrics = readMetrics(ctx, c.Cluster, r.swaps)
 		return nil
 	})
 	group.Go(func() (err error) {
@@ -101,6 +106,7 @@ func (r *run) amend(ctx context.Context, verdict *workload.Verdict) {
 		verdict.Error = err.Error()
 	}
 	r.explain(ctx, verdict)
+	r.addDifferences(ctx, done, verdict)
 	r.addRisks(done, verdict)
 
 	for _, line := range slices.Concat(settingWarnings(xslices.Map(done, (*swap).result)), registryWarnings(done)) {
@@ -173,6 +179,22 @@ func (r *run) explain(ctx context.Context, verdict *workload.Verdict) {
 		verdict.Warnings[i].PossibleCauses = found.Possible
 	}
 	verdict.Differences = otherDifferences(slices.Concat(ofBroken, ofWarnings))
+}
+
+// addDifferences adds what has changed around the workloads that still work.
+func (r *run) addDifferences(ctx context.Context, done []*swap, verdict *workload.Verdict) {
+	swapped := xslices.Filter(done, (*swap).isDue)
+	if len(swapped) == 0 {
+		return
+	}
+	c := swapped[0].cluster
+
+	var metrics podMetrics
+	var reading sync.WaitGroup
+	reading.Go(func() { metrics = readMetrics(ctx, c.Cluster, swapped) })
+	mounts := r.before.mountChanges(ctx, c, verdict, swapped)
+	reading.Wait()
+	verdict.Differences = slices.Concat(verdict.Differences, mounts, r.metrics.changesTo(metrics))
 }
 
 // otherDifferences returns those that are not a possible cause for any workload.

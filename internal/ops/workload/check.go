@@ -159,6 +159,9 @@ func BeginAfter(ctx context.Context, opened *cluster.Cluster, opt Options, since
 // Before returns the workloads as they were at the start.
 func (c *Check) Before() *State { return c.judge.before }
 
+// Latest returns the workloads as the verdict has seen them.
+func (c *Check) Latest() *State { return c.latest }
+
 // Changed records that the command has changed a node, or that the node already has the requested software.
 func (c *Check) Changed(node string) { c.judge.changed.Insert(node) }
 

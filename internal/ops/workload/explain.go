@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -61,7 +62,9 @@ func (c *Check) withCause(ctx context.Context, b Broken, now *State) Broken {
 			b.FailsMeasurement = c.judge.isReady(b.Pod) && c.judge.compared[b.Pod.UID].fault != ""
 			return b
 		}
-		b.Cause = fmt.Sprintf("pod %s is not ready: it is %s", b.Pod.Name, apicall.PodState(b.Pod))
+		current := stepOf(b.Pod, facts.Events)
+		facts.Events = current.events
+		b.Cause = fmt.Sprintf("pod %s %s: it is %s", b.Pod.Name, current.text, apicall.PodState(b.Pod))
 	case b.Kind == kindPod:
 		b.Cause = "it was deleted, and has no controller to create it again"
 		return b
@@ -75,11 +78,16 @@ func (c *Check) withCause(ctx context.Context, b Broken, now *State) Broken {
 			causes = xslices.Filter(causes, func(cause diagnose.Cause) bool { return cause.Kind != diagnose.KindExit })
 		}
 	}
+	if b.Pod != nil && !slices.ContainsFunc(facts.Events, isWarning) { // the step says more than the length of the wait
+		causes = xslices.Filter(causes, func(cause diagnose.Cause) bool { return cause.Kind != diagnose.KindWaiting })
+	}
 	if len(causes) > 0 {
 		b.Cause, b.Line = causes[0].Text, causes[0].Line
 	}
 	return b
 }
+
+func isWarning(e corev1.Event) bool { return e.Type == corev1.EventTypeWarning }
 
 // hiddenCause describes a failure for which Kubernetes reports no error, or returns "". It also returns the
 // name of the container, or "" if it could be any.

@@ -186,7 +186,8 @@ func (j *judge) addRuns(v *Verdict, results map[Ref]Result, l look) {
 		if _, exists := results[r.Ref]; !exists {
 			continue
 		}
-		isIdle := r.status == StatusNotTested && r.warning == "" && len(l.Pods(r.Ref)) == 0
+		willRun := j.isTrial && r.Kind == kindCronJob && l.controllers[r.Ref].replicas > 0
+		isIdle := r.status == StatusNotTested && r.warning == "" && len(l.Pods(r.Ref)) == 0 && !willRun
 		if r.status == StatusNotTested && j.expected[r.Ref].WasBroken {
 			r.reason = "an earlier change broke it, and no run has succeeded since"
 			isIdle = false

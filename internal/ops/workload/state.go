@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/utils/ptr"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
@@ -57,7 +58,7 @@ func (r Ref) isBatch() bool { return r.Kind == kindJob || r.Kind == kindCronJob 
 type controller struct {
 	uid       types.UID
 	template  *corev1.PodSpec
-	replicas  int
+	replicas  int // of a CronJob: 1, or 0 if it is suspended
 	isSystem  bool
 	isDeleted bool
 	// owner is the Deployment of a ReplicaSet, the CronJob of a Job, or zero.
@@ -156,7 +157,11 @@ func (s *State) readBatch(ctx context.Context, client kubernetes.Interface) erro
 		return err
 	}
 	for _, c := range cronJobs.Items {
-		s.addController(kindCronJob, &c, &c.Spec.JobTemplate.Spec.Template, nil)
+		runs := int32(1)
+		if ptr.Deref(c.Spec.Suspend, false) {
+			runs = 0
+		}
+		s.addController(kindCronJob, &c, &c.Spec.JobTemplate.Spec.Template, &runs)
 	}
 
 	jobs, err := client.BatchV1().Jobs(metav1.NamespaceAll).List(ctx, metav1.ListOptions{})

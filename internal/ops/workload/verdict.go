@@ -26,7 +26,8 @@ type Verdict struct {
 	Warnings []Warning `json:"warnings,omitempty"`
 	// NotChecked lists what could not be found out about workloads, such as a pull from a registry that is down.
 	NotChecked []Warning `json:"notChecked,omitempty"`
-	// Differences lists what else a swap has changed for the containers of the workloads with errors.
+	// Differences lists what else a swap has changed: the containers of workloads with errors, the mounts of
+	// the others, and the kubelet's metrics.
 	Differences []string `json:"differences,omitempty"`
 	// NothingTested is true if the user has workloads that should run, and a swap or an upgrade has tested none of them.
 	NothingTested bool `json:"nothingTested,omitempty"`

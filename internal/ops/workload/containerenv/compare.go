@@ -91,7 +91,7 @@ func Compare(before, after *Settings, unseen Unseen, words string) Differences {
 		compareValues(before.values, after.values),
 		unseen.changes(after),
 		compareSets("marker files", before.markers, after.markers, markerFile),
-		compareMounts(before.mounts, after.mounts),
+		compareMounts(before, after),
 	)
 	if before.hasMtab && !after.hasMtab { // a stand-in does not show whether the image has its own
 		changes = append(changes, change{text: "the runtime no longer creates " + mtabFile, kinds: []kind{mtab}})
@@ -136,10 +136,21 @@ func compareCapabilities(before, after sets.Set[string]) []change {
 	return compareSets("capabilities", before, after, otherCapability)
 }
 
-func compareMounts(before, after sets.Set[string]) []change {
-	changes := compareSets("mounts", before, after)
-	for _, removed := range sets.List(before.Difference(after)) {
+// CompareMounts describes how two mount tables differ.
+func CompareMounts(before, after *Settings) []string {
+	changes := slices.Concat(lostVolumes(before, after), compareMounts(before, after))
+	return xslices.Map(changes, func(c change) string { return c.text })
+}
+
+func compareMounts(before, after *Settings) []change {
+	changes := compareSets("mounts", before.mounts, after.mounts)
+	for _, removed := range sets.List(before.mounts.Difference(after.mounts)) {
 		changes[0].paths = append(changes[0].paths, strings.TrimSuffix(removed, readOnlySuffix))
+	}
+	for _, at := range slices.Sorted(maps.Keys(before.mountKinds)) {
+		if was, now := before.mountKinds[at], after.mountKinds[at]; now != "" && now != was {
+			changes = append(changes, change{text: fmt.Sprintf("the mount %s was (%s), and is (%s)", at, was, now)})
+		}
 	}
 	return changes
 }

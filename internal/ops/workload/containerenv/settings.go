@@ -29,6 +29,8 @@ type Settings struct {
 	// markers holds the files by which a process can tell its runtime.
 	markers sets.Set[string]
 	hasMtab bool
+	// mountKinds describes each mount point, also those of the pod's volumes, as in "ext4, read-only, slave".
+	mountKinds map[string]string
 	// values holds all others, by names such as "sysctl net.core.somaxconn".
 	values map[string]string
 }
@@ -70,10 +72,11 @@ func markerFiles() []string {
 }
 
 // parse reads lines of the form "FILE:LINE" from /proc, and the paths of markers below /proc/PID/root. It
-// leaves out the mounts of the pod's volumes, which do not depend on the runtime.
+// leaves out the mounts below the pod's volumes, which come and go on the node.
 func parse(out string, volumes []corev1.VolumeMount) (*Settings, error) {
 	s := &Settings{
 		mounts: sets.New[string](), declared: sets.New[string](), markers: sets.New[string](), values: map[string]string{},
+		mountKinds: map[string]string{},
 	}
 	for line := range strings.Lines(out) {
 		file, text, _ := strings.Cut(strings.TrimSpace(line), ":")
@@ -168,13 +171,33 @@ func (s *Settings) addMount(line string, volumes []corev1.VolumeMount) {
 	for _, v := range volumes {
 		dir := path.Clean(v.MountPath)
 		if cluster.Within(at, dir) || cluster.Within("/var"+at, dir) { // /var/run is often a symlink
+			if at == dir {
+				s.mountKinds[at] = mountKind(fields, strings.HasPrefix(options, "ro"))
+			}
 			return
 		}
 	}
+	s.mountKinds[at] = mountKind(fields, false) // mounts has the read-only ones
 	if strings.HasPrefix(options, "ro") {
 		at += readOnlySuffix
 	}
 	s.mounts.Insert(at)
+}
+
+// mountKind describes a line of mountinfo. Its optional fields say whether it receives the node's new mounts.
+func mountKind(fields []string, isReadOnly bool) string {
+	optional, rest, _ := strings.Cut(strings.Join(fields[5:], " "), " - ")
+	kind, _, _ := strings.Cut(rest, " ")
+	if isReadOnly {
+		kind += ", read-only"
+	}
+	switch {
+	case strings.Contains(optional, " shared:"):
+		return kind + ", shared"
+	case strings.Contains(optional, " master:"):
+		return kind + ", slave"
+	}
+	return kind + ", private"
 }
 
 // lastElements shortens a path, whose start depends on the host.
