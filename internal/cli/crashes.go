@@ -18,7 +18,7 @@ import (
 
 const crashesLong = `List the containers that crashed, were killed for lack of memory, or logged a panic or a data race
 since the last lease, reset or checkpoint. That includes the containers of deleted pods. If there
-are any, exit with status 3.
+are any, exit with status 3. If there are none, but a node is down, exit with status 1.
 
 An exit does not count if its pod was being deleted, or if it happened during another kluster
 command, such as a restart, or in the 30 seconds after it. A fault excuses only the exits that it

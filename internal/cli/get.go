@@ -42,23 +42,6 @@ func newNodeListCmd(a *app, use string) *cobra.Command {
 	return command.NewClusterListCmd(a.App, &cobra.Command{Use: use, Short: "List the nodes of a cluster and its load balancer"}, listNodes, nodeTable)
 }
 
-func newStatusCmd(a *app) *cobra.Command {
-	var name string
-	cmd := command.NewListCmd(a.App, &cobra.Command{Use: "status", Short: "Show the status of one cluster, or of all clusters"},
-		func(ctx context.Context, env *cluster.Env) ([]cluster.Info, error) {
-			if name != "" {
-				if _, err := cluster.Only(ctx, env, name); err != nil {
-					return nil, err
-				}
-			}
-			infos, err := clusterstate.List(ctx, env)
-			return slices.DeleteFunc(infos, func(c cluster.Info) bool { return name != "" && c.Name != name }), err
-		}, clusterTable)
-	a.AddClusterArg(cmd, &name)
-	cmd.Flag("cluster").Usage = "cluster name (default: all clusters)"
-	return cmd
-}
-
 func clusterTable(infos []cluster.Info) command.Table {
 	t := command.Table{Head: []string{"NAME", "STATUS", "VERSION", "RUNTIME", "NODES", "AGE", "SERVER", "EPHEMERAL"}, Optional: []string{"SERVER", "RUNTIME", "AGE"}}
 	for _, c := range infos {

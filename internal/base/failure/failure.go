@@ -1,8 +1,8 @@
 // Package failure attaches user-facing details to errors: hints, an exit code, the output of the
 // failed command and the path of its log.
 //
-// Error types in other packages can supply an exit code or a hint by implementing ExitCode() int or
-// Hint() string.
+// Error types in other packages can supply an exit code or a hint by implementing ExitCode() int,
+// Hint() string or FlagHint() (flag, text string).
 package failure
 
 import (
@@ -28,7 +28,7 @@ var ErrInterrupted = errors.New("interrupted")
 type Error struct {
 	err    error
 	code   int
-	hints  []string
+	hints  []hint
 	output string
 	log    string
 
@@ -44,8 +44,15 @@ func Exit(code int) Option { return func(e *Error) { e.code = code } }
 // Hint adds a suggestion for what to try next. Omit the final period from the text. An error may
 // have several hints.
 func Hint(format string, args ...any) Option {
-	return func(e *Error) { e.hints = append(e.hints, fmt.Sprintf(format, args...)) }
+	return FlagHint("", format, args...)
 }
+
+// FlagHint is like Hint, for a suggestion that only a command with the named flag can follow.
+func FlagHint(flag, format string, args ...any) Option {
+	return func(e *Error) { e.hints = append(e.hints, hint{text: fmt.Sprintf(format, args...), flag: flag}) }
+}
+
+type hint struct{ text, flag string }
 
 // Output attaches the output of the failed command.
 func Output(text string) Option { return func(e *Error) { e.output = text } }

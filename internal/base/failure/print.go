@@ -13,7 +13,10 @@ const maxOutputLines = 40
 
 // Print writes err for the user: the message, the tail of the captured output, the log path and one
 // line per hint.
-func Print(w io.Writer, err error) {
+func Print(w io.Writer, err error) { PrintFor(w, err, anyFlag) }
+
+// PrintFor is like Print, but omits the hints that need a flag that the command lacks.
+func PrintFor(w io.Writer, err error, hasFlag func(name string) bool) {
 	if err == nil {
 		return
 	}
@@ -29,8 +32,8 @@ func Print(w io.Writer, err error) {
 	for _, log := range logs {
 		fmt.Fprintf(&b, "log: %s\n", log)
 	}
-	for _, hint := range Hints(err) {
-		fmt.Fprintf(&b, "hint: %s\n", strings.ReplaceAll(hint, "\n", "\n  "))
+	for _, text := range hintsFor(err, hasFlag) {
+		fmt.Fprintf(&b, "hint: %s\n", strings.ReplaceAll(text, "\n", "\n  "))
 	}
 	_, _ = io.WriteString(w, encode.Terminal(b.String())) // a write error on stderr cannot be reported
 }

@@ -17,16 +17,32 @@ func Code(err error) int {
 }
 
 // Hints returns the hints of err and the errors it wraps, outermost first, without duplicates.
-func Hints(err error) (hints []string) {
+func Hints(err error) []string { return hintsFor(err, anyFlag) }
+
+func anyFlag(string) bool { return true }
+
+func hintsFor(err error, hasFlag func(name string) bool) (texts []string) {
 	for _, e := range flatten(err) {
-		switch e := e.(type) { //nolint:errorlint // flatten does the unwrapping
-		case *Error:
-			hints = appendNew(hints, e.hints...)
-		case interface{ Hint() string }:
-			hints = appendNew(hints, e.Hint())
+		for _, h := range ownHints(e) {
+			if h.flag == "" || hasFlag(h.flag) {
+				texts = appendNew(texts, h.text)
+			}
 		}
 	}
-	return hints
+	return texts
+}
+
+func ownHints(err error) []hint {
+	switch e := err.(type) { //nolint:errorlint // flatten does the unwrapping
+	case *Error:
+		return e.hints
+	case interface{ FlagHint() (flag, text string) }:
+		flag, text := e.FlagHint()
+		return []hint{{text: text, flag: flag}}
+	case interface{ Hint() string }:
+		return []hint{{text: e.Hint()}}
+	}
+	return nil
 }
 
 // Outputs returns the command outputs attached to err and the errors it wraps.

@@ -90,8 +90,8 @@ func (e *TimeoutError) Error() string { return fmt.Sprintf("not %s within %v", e
 // would otherwise look like a failure of the server.
 func (e *TimeoutError) Is(target error) bool { return target == context.DeadlineExceeded }
 
-// Hint returns e.Advice.
-func (e *TimeoutError) Hint() string { return e.Advice }
+// FlagHint returns the advice, which is for commands with --timeout.
+func (e *TimeoutError) FlagHint() (flag, text string) { return "timeout", e.Advice }
 
 func isTimeout(err error) bool {
 	_, is := errors.AsType[*TimeoutError](err)

@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -69,22 +68,8 @@ func Main(ctx context.Context, args []string, streams command.Streams, deps comm
 // printError prints err with kind's "ERROR: " prefix, and without the hints that cmd cannot follow.
 func printError(w io.Writer, cmd *cobra.Command, err error) {
 	var b strings.Builder
-	failure.Print(&b, command.Explain(err))
-
-	text := "ERROR: " + strings.TrimPrefix(b.String(), "error: ")
-	for line := range strings.Lines(text) {
-		if !strings.HasPrefix(line, "hint: ") || hasFlagsOf(cmd, line) {
-			_, _ = io.WriteString(w, line)
-		}
-	}
-}
-
-// adviceFlag matches a flag that a hint tells the user to pass, unlike one in a command that it quotes.
-var adviceFlag = regexp.MustCompile(`\b(?:use|pass|omit|with|without|another) --([a-z-]+)`)
-
-func hasFlagsOf(cmd *cobra.Command, hint string) bool {
-	matches := adviceFlag.FindAllStringSubmatch(hint, -1)
-	return len(matches) == 0 || slices.ContainsFunc(matches, func(m []string) bool { return cmd.Flag(m[1]) != nil })
+	failure.PrintFor(&b, command.Explain(err), func(name string) bool { return cmd.Flag(name) != nil })
+	_, _ = io.WriteString(w, "ERROR: "+strings.TrimPrefix(b.String(), "error: "))
 }
 
 var rootLong = `Manage kluster clusters with kind's commands, flags, environment variables, output and exit codes.

@@ -21,6 +21,8 @@ type ExistsError struct {
 	Name, Why string
 	// By is the process that is still creating the cluster, if any.
 	By *clusterlock.Holder
+	// IsDown is true if a machine of the cluster is stopped or paused.
+	IsDown bool
 }
 
 func (e *ExistsError) Error() string { return fmt.Sprintf("cluster %q %s", e.Name, e.Why) }
@@ -29,6 +31,9 @@ func (e *ExistsError) Error() string { return fmt.Sprintf("cluster %q %s", e.Nam
 func (e *ExistsError) Hint() string {
 	if e.By != nil {
 		return "choose another --name, or " + e.By.Wait()
+	}
+	if e.IsDown {
+		return fmt.Sprintf("start it: kluster start %[1]s; or choose another --name, or delete it: kluster delete %[1]s", e.Name)
 	}
 	return fmt.Sprintf("use the existing cluster, choose another --name, or delete it: kluster delete %s", e.Name)
 }
@@ -62,7 +67,8 @@ func DeadCreations(ctx context.Context, env *cluster.Env, name string) ([]string
 		}
 		switch state {
 		case CreateDone:
-			return nil, &ExistsError{Name: name, Why: "already exists"}
+			isDown := statusOf(state, xslices.Filter(nodes, cluster.Node.IsMachine)) != Running
+			return nil, &ExistsError{Name: name, Why: "already exists", IsDown: isDown}
 		case CreateRuns:
 			return nil, &ExistsError{Name: name, Why: "is being created by " + by.String(), By: by}
 		default:

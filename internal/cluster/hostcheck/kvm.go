@@ -27,7 +27,7 @@ func KVM(ctx context.Context, env *cluster.Env, ociRuntimes ...string) error {
 		env.Reporter.Note("%s requires /dev/kvm to start pods; kluster cannot check whether the nodes' host has it", ociRuntimes[i])
 	case !has:
 		return cluster.PreconditionError(fmt.Errorf("OCI runtime %s runs pods in virtual machines, but the host has no /dev/kvm", ociRuntimes[i]),
-			"enable virtualization (nested virtualization in a VM) and load kvm_intel or kvm_amd, or use --oci-runtime runsc, which does not need KVM")
+			"enable virtualization (nested virtualization in a VM) and load kvm_intel or kvm_amd, or use the OCI runtime runsc, which does not need KVM")
 	}
 	return nil
 }

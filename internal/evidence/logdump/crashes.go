@@ -3,7 +3,6 @@ package logdump
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -25,8 +24,8 @@ const (
 	reportPoll    = 250 * time.Millisecond
 )
 
-// Crashes returns the crashes since the last reset or checkpoint, and what it could not check. It
-// ignores o.Dir.
+// Crashes returns the crashes since the last reset or checkpoint, and what it could not check. If it
+// finds none, a node that it could not check is an error. It ignores o.Dir.
 func Crashes(ctx context.Context, o Options) (crashes []diagnose.Crash, missing []string, err error) {
 	o.Dir, err = os.MkdirTemp("", "kluster-crashes-")
 	if err != nil {
@@ -50,11 +49,12 @@ func Crashes(ctx context.Context, o Options) (crashes []diagnose.Crash, missing 
 		return nil, nil, fmt.Errorf("looking for crashes: %w", context.Cause(ctx))
 	}
 	missing = e.missed()
-	if !slices.ContainsFunc(e.nodes, func(n *nodeExport) bool { return n.hasHistory }) {
-		return nil, nil, errors.New("no node could be checked for crashes: " + strings.Join(missing, "; "))
-	}
 	facts := e.facts()
 	crashes = diagnose.Crashes(facts)
+	if len(crashes) == 0 && slices.ContainsFunc(e.nodes, func(n *nodeExport) bool { return !n.hasHistory }) {
+		return nil, nil, failure.New("cannot check all nodes for crashes: "+strings.Join(missing, "; "),
+			failure.Hint("if a node is down, start it: kluster start %s", o.Cluster))
+	}
 	if len(crashes) == 0 && apiErr != nil && !diagnose.IsDisrupted(facts) { // its own crash would go unreported
 		return nil, nil, failure.With(fmt.Errorf("cannot check for crashes, because the API server is unavailable: %w", apiErr),
 			failure.Hint("see why: kluster export logs --cluster %s", o.Cluster))

@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"github.com/kluster-project/kluster/internal/base/collect"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/evidence/diagnose"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -33,7 +34,18 @@ func (n *nodeExport) engine() {
 	case provider.StateCreated:
 		text = n.Name + " was never started"
 	}
+	if up, all := n.export.countControlPlanes(); n.isControlPlane() && up > 0 && 2*up <= all {
+		text += fmt.Sprintf("; with %d of %d control planes, etcd has lost its quorum; run: kluster node start %s", up, all, n.Name)
+	}
 	n.find(finding{Cause: diagnose.Cause{Kind: diagnose.KindNodeStopped, Text: text, Place: n.place(engineFile, `"State"`)}})
+}
+
+func (m Machine) isControlPlane() bool { return m.Role == string(nodespec.RoleControlPlane) }
+
+func (e *export) countControlPlanes() (running, all int) {
+	controlPlanes := xslices.Filter(e.Machines, Machine.isControlPlane)
+	isRunning := func(m Machine) bool { return m.State == provider.StateRunning }
+	return len(xslices.Filter(controlPlanes, isRunning)), len(controlPlanes)
 }
 
 // indented returns v as indented JSON without HTML escaping.

@@ -198,3 +198,11 @@ func TestCrashesNeedTheAPIUnlessAFaultIsActive(t *testing.T) {
 		}
 	}
 }
+
+func TestCrashesFailIfANodeIsUnseen(t *testing.T) {
+	l := newLab(t, output{})
+	l.stop(t, "b")
+	if _, _, err := Crashes(t.Context(), l.options(t)); err == nil || !strings.Contains(err.Error(), "cannot check all nodes for crashes: b: ") {
+		t.Errorf("got the error %v, want one that names the node b", err)
+	}
+}

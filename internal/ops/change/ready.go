@@ -41,16 +41,6 @@ func (c *Change) conditions(since time.Time) []ready.Condition {
 	return ready.Conditions(c.Cluster, nodes, since)
 }
 
-// unusableMachines returns the excluded nodes, and the machines that do not run.
-func (c *Change) unusableMachines() ready.Problems {
-	for _, n := range c.Machines {
-		if !n.IsRunning() {
-			c.Exclude(n.Name, cluster.RequireRunning(n))
-		}
-	}
-	return c.excluded
-}
-
 // AwaitWorkloads waits for the workloads between two nodes of a change.
 func (c *Change) AwaitWorkloads(ctx context.Context) *workload.Verdict {
 	return c.Workloads.Await(ctx, c.Timeout, c.before)
@@ -65,7 +55,7 @@ func (c *Change) settle(ctx context.Context) (outcome.Outcome, error) {
 	if err := c.Refresh(ctx); err != nil {
 		return outcome.Outcome{}, err
 	}
-	o := outcome.Outcome{AlreadyBroken: c.unusableMachines()}
+	o := outcome.Outcome{AlreadyBroken: slices.Concat(c.excluded, ready.DownMachines(c.Cluster))}
 	if c.Workloads == nil && c.Kind.Nodes != changespec.Adds {
 		return o, nil
 	}

@@ -194,7 +194,7 @@ func checkEngine(ctx context.Context, env *cluster.Env, cfg *clusterconfig.Clust
 		return host, cluster.PreconditionError(fmt.Errorf("the container engine does not provide the cgroup controllers that the kubelet requires: %s", strings.Join(missing, ", ")), "run kluster doctor to see how to enable them")
 	}
 	if missing := host.MissingCaps; cfg.Privileged && len(missing) > 0 && !host.LimitsCaps {
-		return host, cluster.PreconditionError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "omit --privileged")
+		return host, cluster.PreconditionError(fmt.Errorf("the container engine cannot run privileged containers: missing capabilities %s", strings.Join(missing, ", ")), "create the cluster without privileged nodes")
 	}
 	return host, nil
 }

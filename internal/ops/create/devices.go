@@ -41,7 +41,7 @@ func findDevices(b *provision.Batch, s *site) (err error) {
 func checkDevices(host provider.Host, n clusterconfig.Node) error {
 	if !host.SharesFiles {
 		return cluster.PreconditionError(fmt.Errorf("cannot look up device %s: kluster does not run on the container engine's host", n.Devices[0]),
-			"run kluster on that host, or use --privileged and a hostPath volume")
+			"run kluster on that host, or use privileged nodes and a hostPath volume")
 	}
 	choice, err := n.Choice()
 	if err == nil && !choice.Features().CDI && slices.ContainsFunc(n.Devices, devices.IsCDI) {

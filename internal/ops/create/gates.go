@@ -29,7 +29,7 @@ func checkGates(ctx context.Context, b *provision.Batch, rendered map[string]kub
 	for _, gate := range gates {
 		problem := gate.Check()
 		if problem.IsCertain && runsReleases(ctx, b) {
-			hint := failure.Hint("remove it from featureGates or from your patches, or choose another --kubernetes-version")
+			hint := failure.Hint("remove it from featureGates or from your patches, or choose another Kubernetes version")
 			return &cluster.InputError{Err: failure.With(errors.New(problem.Text), hint)}
 		}
 		if problem.Text != "" && !slices.Contains(warnings, problem.Text) {

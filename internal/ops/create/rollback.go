@@ -89,7 +89,7 @@ func (c *creation) fail(ctx context.Context, err error) error {
 		c.opt.OnInstallFailure(ctx, err)
 	case !interrupted:
 		if _, late := errors.AsType[*steps.TimeoutError](err); late && !c.opt.Retain {
-			err = failure.With(err, failure.Hint("use --retain to keep the nodes for debugging"))
+			err = failure.With(err, failure.FlagHint("retain", "use --retain to keep the nodes for debugging"))
 		}
 		err = withLogs(ctx, b, c.undo.api, withDiskFull(ctx, b.Env, b.Cfg, err))
 	}

@@ -10,10 +10,13 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
@@ -78,8 +81,7 @@ func serviceAddrs(ctx context.Context, c *cluster.Cluster, p clusterconfig.Servi
 		i := slices.IndexFunc(all, func(s service) bool { return s.name == p.Service.String() })
 		switch {
 		case i < 0:
-			return nil, failure.New(fmt.Sprintf("LoadBalancer Service %q not found", p.Service), failure.Exit(failure.CodeUsage),
-				failure.Hint("only Services of type LoadBalancer can be forwarded to; the cluster has: %s", cmp.Or(names(all), "none")))
+			return nil, notALoadBalancer(ctx, c, p, all)
 		case !slices.Contains(all[i].ports, p.ContainerPort):
 			return nil, failure.New(fmt.Sprintf("Service %q has no TCP port %d", p.Service, p.ContainerPort), failure.Exit(failure.CodeUsage),
 				failure.Hint("list its ports: kubectl get service %s -n %s", p.Service.Name, p.Service.Namespace))
@@ -91,6 +93,30 @@ func serviceAddrs(ctx context.Context, c *cluster.Cluster, p clusterconfig.Servi
 				failure.Hint("check its events: kubectl describe service %s -n %s", p.Service.Name, p.Service.Namespace))
 		}
 	}
+}
+
+func notALoadBalancer(ctx context.Context, c *cluster.Cluster, p clusterconfig.ServicePort, all []service) error {
+	other, err := c.Client.CoreV1().Services(p.Service.Namespace).Get(ctx, p.Service.Name, metav1.GetOptions{})
+	if err != nil {
+		return failure.New(fmt.Sprintf("LoadBalancer Service %q not found", p.Service), failure.Exit(failure.CodeUsage),
+			failure.Hint("only Services of type LoadBalancer can be forwarded to; the cluster has: %s", cmp.Or(names(all), "none")))
+	}
+	return failure.New(fmt.Sprintf("Service %q has the type %s, but a host port needs LoadBalancer", p.Service, other.Spec.Type),
+		failure.Exit(failure.CodeUsage),
+		failure.Hint(`change it: kubectl patch service %s -n %s -p '{"spec": {"type": "LoadBalancer"}}'`, other.Name, other.Namespace))
+}
+
+// lacksReadyPods reports whether a Service has EndpointSlices, and none of them has a ready endpoint.
+func lacksReadyPods(ctx context.Context, c *cluster.Cluster, service string) bool {
+	namespace, name, _ := strings.Cut(service, "/")
+	list, err := c.Client.DiscoveryV1().EndpointSlices(namespace).List(ctx, metav1.ListOptions{
+		LabelSelector: discoveryv1.LabelServiceName + "=" + name,
+	})
+	if err != nil || len(list.Items) == 0 {
+		return false
+	}
+	endpoints := xslices.FlatMap(list.Items, func(s discoveryv1.EndpointSlice) []discoveryv1.Endpoint { return s.Endpoints })
+	return !slices.ContainsFunc(endpoints, func(e discoveryv1.Endpoint) bool { return ptr.Deref(e.Conditions.Ready, true) })
 }
 
 func names(services []service) string {
@@ -116,6 +142,9 @@ func findServices(ctx context.Context, c *cluster.Cluster, ports []Info) {
 		ports[i].Service = receiver(p.addrs, candidates)
 		if text := warning(ports[i], p.Service, candidates); text != "" {
 			c.Reporter.Note("WARNING: %s", text)
+		}
+		if service := ports[i].Service; service != "" && lacksReadyPods(ctx, c, service) {
+			c.Reporter.Note("WARNING: Service %s has no ready pod; connections to %s will fail until it does", service, p.Name())
 		}
 	}
 }

@@ -75,7 +75,9 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (err error) {
 	if err := Send(ctx, env, targets, src, opt.Verify, env.Reporter); err != nil {
 		return err
 	}
-	WarnOfLatest(env.Reporter, src)
+	if !warnOfPullPolicies(ctx, c, src) {
+		WarnOfLatest(env.Reporter, src)
+	}
 	return nil
 }
 
