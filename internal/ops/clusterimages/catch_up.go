@@ -15,24 +15,28 @@ import (
 )
 
 // CatchUp gives running nodes the images that were loaded while they were down. machines are those of the whole
-// cluster. It warns of each node that still lacks images, because the node itself works.
-func CatchUp(ctx context.Context, env *cluster.Env, nodes, machines []cluster.Node) {
-	records := xslices.ParallelMap(nodes, func(n cluster.Node) load.Missed {
+// cluster.
+func CatchUp(ctx context.Context, nodes, machines []cluster.Node) error {
+	type record struct {
+		missed load.Missed
+		err    error
+	}
+	records := xslices.ParallelMap(nodes, func(n cluster.Node) record {
 		missed, err := load.ReadMissed(ctx, n)
-		if err != nil && ctx.Err() == nil {
-			env.Reporter.Note("warning: %s may lack images that were loaded while it was down: %v", n.Name, err)
-		}
-		return missed
+		return record{missed, err}
 	})
 
+	var errs []error
 	for i, n := range nodes {
-		if len(records[i].Names) == 0 {
-			continue
+		err := records[i].err
+		if len(records[i].missed.Names) > 0 {
+			err = catchUp(ctx, n, records[i].missed, machines)
 		}
-		if err := catchUp(ctx, n, records[i], machines); err != nil && ctx.Err() == nil {
-			env.Reporter.Note("warning: %s lacks images that were loaded while it was down; load them again: %v", n.Name, err)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s runs, but did not get the images that were loaded while it was down: %w", n.Name, err))
 		}
 	}
+	return errors.Join(errs...)
 }
 
 func catchUp(ctx context.Context, n cluster.Node, missed load.Missed, machines []cluster.Node) (err error) {
@@ -58,10 +62,10 @@ func catchUp(ctx context.Context, n cluster.Node, missed load.Missed, machines [
 	if _, err := images.Supply(ctx, n, runtime, step); err != nil {
 		return err
 	}
-	if len(gone) > 0 {
-		err = fmt.Errorf("no running node has %s", strings.Join(gone, ", "))
+	if len(gone) > 0 { // the user has removed them, or stopped their nodes
+		step.Note("warning: %s lacks images that no running node has; load them again: %s", n.Name, strings.Join(gone, ", "))
 	}
-	return errors.Join(err, missed.Forget(ctx, n))
+	return missed.Forget(ctx, n)
 }
 
 // currentBuilds returns the images of each running node but one. It leaves out the names of which a node has

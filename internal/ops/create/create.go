@@ -173,10 +173,10 @@ func (c *creation) create(ctx context.Context, background *steps.Group) (*cluste
 	if err := c.awaitWorkloads(limited, plan, api.Cluster); err != nil {
 		return nil, err
 	}
-	if err := c.outcome.Err("the nodes have started", nil); err != nil && !c.opt.KeepUnready {
+	if err := c.restorePorts(ctx); err != nil {
 		return nil, err
 	}
-	if err := c.restorePorts(ctx); err != nil {
+	if err := c.outcome.Err("the nodes have started", nil); err != nil && !c.opt.KeepUnready {
 		return nil, err
 	}
 	if err := c.installChosen(ctx, plan, api.Cluster, addons); err != nil {

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/hostport"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 )
 
-// restorePorts adds the host ports that were added to the snapshot's cluster. A port that fails is only
-// a warning, because its number may be taken or its Service gone.
+// restorePorts adds the host ports that were added to the snapshot's cluster. A port that fails, as when its
+// number is taken, leaves the cluster not ready.
 func (c *creation) restorePorts(ctx context.Context) error {
 	from, name := c.opt.From, c.batch.Cfg.Name
 	if from == nil {
@@ -29,7 +30,11 @@ func (c *creation) restorePorts(ctx context.Context) error {
 			return context.Cause(ctx)
 		}
 		if err != nil {
-			c.batch.Note(fmt.Sprintf("WARNING: cannot restore host port %d: %v", saved.HostPort, err))
+			c.outcome.NotReady = append(c.outcome.NotReady, ready.Problem{
+				Kind: ready.KindServices, Subject: saved.Service,
+				Reason: fmt.Sprintf("cannot restore host port %d: %v", saved.HostPort, err),
+				Hints:  []string{"add another one: kluster port add --cluster " + name},
+			})
 		}
 		for _, p := range added {
 			c.batch.Note(fmt.Sprintf("the snapshot's host port %d listens on %s", saved.HostPort, p.Name()))

@@ -95,6 +95,7 @@ type operation struct {
 	chosen   []*machine // the machines to act on
 	ports    []*machine // the host port forwarders, if acting on the whole cluster
 	batch    []*machine // the machines being processed right now
+	notDone  error      // fails the command once it has done the rest
 }
 
 // machine is a node or load balancer container, with its progress during a call to Run.
@@ -150,7 +151,7 @@ func Run(ctx context.Context, env *cluster.Env, opt Options) (*Result, error) {
 	result := l.result()
 	result.Seconds = time.Since(began).Seconds()
 	result.Outcome = o
-	return result, err
+	return result, cmp.Or(err, l.notDone)
 }
 
 func (l *operation) result() *Result {

@@ -95,10 +95,10 @@ func (l *operation) pause(ctx context.Context) error {
 	})
 }
 
-// catchUp gives the nodes the images that were loaded while they were down.
+// catchUp gives the nodes the images that were loaded while they were down. The nodes start even if that fails.
 func (l *operation) catchUp(ctx context.Context) error {
 	started := xslices.Filter(l.batch, func(n *machine) bool { return isNode(n) && isUp(n) && !n.leaving })
-	clusterimages.CatchUp(ctx, l.env, nodesOf(started), nodesOf(l.machines))
+	l.notDone = errors.Join(l.notDone, clusterimages.CatchUp(ctx, nodesOf(started), nodesOf(l.machines)))
 	return context.Cause(ctx)
 }
 
