@@ -1,12 +1,14 @@
 package kluster
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/ops/workload"
 )
 
@@ -55,14 +57,15 @@ func TestVerdictReachesTheCaller(t *testing.T) {
 			c := &Cluster{engine: fakeEngine(t)}
 			c.engine.env.Reporter = display
 
-			got, err := c.conclude(&test.from, nil)
+			got := verdictOf(&test.from)
+			err := c.conclude("swapped", outcome.Outcome{Verdict: &test.from}, nil)
 			display.Close()
 
-			if diff := cmp.Diff(test.want, got); diff != "" || err != nil {
-				t.Errorf("got error %v, and the verdict (-want +got):\n%s", err, diff)
+			if diff := cmp.Diff(test.want, got); diff != "" {
+				t.Errorf("the verdict (-want +got):\n%s", diff)
 			}
-			if got.Failed() != test.failed || test.from.Fails() != test.failed {
-				t.Errorf("got Failed %t and --exit-code %t, want %t", got.Failed(), test.from.Fails(), test.failed)
+			if got.Failed() != test.failed || errors.Is(err, ErrWorkloads) != (test.failed && !got.NothingTested) {
+				t.Errorf("got Failed %t and the error %v, want %t", got.Failed(), err, test.failed)
 			}
 			if log.Len() == 0 {
 				t.Error("got an empty log, want the verdict")
@@ -73,8 +76,8 @@ func TestVerdictReachesTheCaller(t *testing.T) {
 
 func TestUncheckedWorkloadsAreAnError(t *testing.T) {
 	c := &Cluster{engine: fakeEngine(t)}
-	_, err := c.conclude(&workload.Verdict{Error: "the API is down"}, nil)
-	if want := "checking the workloads: the API is down"; err == nil || err.Error() != want {
+	err := c.conclude("swapped", outcome.Outcome{Verdict: &workload.Verdict{Error: "the API is down"}}, nil)
+	if want := "cannot check the workloads: the API is down"; !errors.Is(err, ErrNotReady) || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got %v, want %q", err, want)
 	}
 }

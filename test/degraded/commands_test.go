@@ -38,7 +38,7 @@ var rows = []row{
 	{command: "logs", args: "UP --tail 1"},
 	{command: "logs", args: "DOWN --tail 1", status: failed},
 	{command: "top", args: "--once"},
-	{command: "crashes"},
+	{command: "crashes", status: failed},
 	{command: "load", args: "IMAGE", namesNode: true},
 	{command: "load", args: "IMAGE --node DOWN", status: refused},
 	{command: "addon list"},

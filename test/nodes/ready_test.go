@@ -106,7 +106,7 @@ var _ = Describe("A node that is reconnected to Docker's network", func() {
 		Expect(err).NotTo(HaveOccurred())
 		m.MustExec(ctx, worker, "iptables", "--insert", "INPUT", "-d", harness.InternalIP(*node), "-p", "tcp", "--dport", "10250", "-j", "DROP")
 		r := m.Run(ctx, "start", m.Name)
-		Expect(r.Code).To(Equal(1), r.String())
+		Expect(r.Code).To(BeZero(), "the user has blocked it before the command: %s", r)
 		Expect(r.Stderr).To(And(ContainSubstring("cannot reach the kubelet of "+worker), ContainSubstring("kluster node restart "+worker)))
 	}, createLimit)
 })

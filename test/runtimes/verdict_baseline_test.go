@@ -164,7 +164,7 @@ var _ = Describe("A verdict on some nodes", ofVerdicts, Ordered, func() {
 		Eventually(ctx, m.Pods).WithArguments(m.ns, "standby").WithTimeout(harness.PodTimeout).
 			Should(ConsistOf(HaveField("Status.Phase", corev1.PodRunning)))
 
-		r := m.Must(ctx, "node", "restart", "--cluster", m.Name, "control-plane-1")
+		r := m.Run(ctx, "node", "restart", "--cluster", m.Name, "control-plane-1")
 
 		Expect(r.Stderr).To(And(ContainSubstring("workloads are ready again"), Not(ContainSubstring("warning"))))
 	}, swapLimit)
@@ -229,10 +229,10 @@ var _ = Describe("The table of ordinary workloads", ofVerdicts, Ordered, func() 
 	}
 
 	It("works after a restart of the control plane, except for a row that no reboot spares", func(ctx SpecContext) {
-		r := m.Must(ctx, "node", "restart", "--cluster", m.Name, "control-plane-1")
+		r := m.Run(ctx, "node", "restart", "--cluster", m.Name, "control-plane-1")
 
 		// As on any cluster, a reboot runs init containers again, and keeps the emptyDir that this one needs empty.
-		GinkgoWriter.Print(r.Stderr)
+		Expect(r.Code).To(Equal(3), r.String())
 		Expect(r.Stderr).To(MatchRegexp(`warning: 1 of \d+ workloads did not become ready again\n.*/init-clone .*\n.*not empty`))
 		clone := ordinary.Get("init-clone")
 		ordinary.DeletePods(ctx, m.Cluster, []ordinary.Row{clone})

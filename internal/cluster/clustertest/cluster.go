@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -248,6 +249,9 @@ func (s *Cluster) nodeConf(ctx context.Context, n provider.Node, name, oci strin
 	return 0
 }
 
+// Heartbeat returns the time of the first status of a kubelet that starts now. A status has whole seconds.
+func Heartbeat() metav1.Time { return metav1.NewTime(time.Now().Add(time.Second)) }
+
 // report updates the node's status, as a kubelet does when it starts.
 func (s *Cluster) report(ctx context.Context, name string) int {
 	n, err := s.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
@@ -255,6 +259,7 @@ func (s *Cluster) report(ctx context.Context, name string) int {
 		return 1
 	}
 	n.Status = s.status(s.Uses[name])
+	n.Status.Conditions[0].LastHeartbeatTime = Heartbeat()
 	if _, err := s.Client.CoreV1().Nodes().Update(ctx, n, metav1.UpdateOptions{}); err != nil {
 		return 1
 	}

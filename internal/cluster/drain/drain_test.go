@@ -20,6 +20,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -84,9 +85,15 @@ func TestBudgetOfABrokenWorkload(t *testing.T) {
 func TestStopContainers(t *testing.T) {
 	lease := func(name, holder string) *coordinationv1.Lease {
 		named := metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: name}
-		return &coordinationv1.Lease{ObjectMeta: named, Spec: coordinationv1.LeaseSpec{HolderIdentity: &holder}}
+		return &coordinationv1.Lease{ObjectMeta: named, Spec: coordinationv1.LeaseSpec{HolderIdentity: &holder, AcquireTime: &metav1.MicroTime{}}}
 	}
 	c := clustertest.NewCluster(t, clustertest.ThreeControlPlanes, lease("kube-scheduler", "c-1_a"), lease("kube-controller-manager", "c-10_b"))
+	for _, name := range ready.Elected {
+		manifest := fmt.Appendf(nil, "{metadata: {labels: {component: %s}}, spec: {containers: [{}]}}", name)
+		if err := c.Fake.WriteFile("c-1", nodespec.ManifestsDir+"/"+name+".yaml", manifest); err != nil {
+			t.Fatal(err)
+		}
+	}
 	var running []string
 	for _, pod := range []string{"etcd-c-1", "kube-apiserver-c-1", "agent", "kube-scheduler-c-1", "kube-controller-manager-c-1"} {
 		running = append(running, fmt.Sprintf(`{"id": %q, "annotations": {"io.kubernetes.pod.terminationGracePeriod": "45"},
@@ -122,4 +129,23 @@ func TestStopContainers(t *testing.T) {
 			t.Errorf("got the Lease %v, %v; want the holder %q", got, err, want)
 		}
 	}
+}
+
+func TestADrainEndsWhenTheKubeletDies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stuck := clustertest.Pod("web", "c-1", "ReplicaSet")
+		stuck.DeletionTimestamp = new(metav1.Now())
+		c := clustertest.NewCluster(t, clustertest.ThreeControlPlanes, stuck)
+		silent := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "c-1"}}
+		silent.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}
+		time.AfterFunc(50*time.Second, func() { _, _ = c.Client.CoreV1().Nodes().Update(t.Context(), silent, metav1.UpdateOptions{}) })
+		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer cancel()
+
+		err := firstNode(t, c).Evict(ctx, status.Discard)
+
+		if want := "the kubelet is not responding"; ctx.Err() != nil || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v and %v, want %q before the timeout", err, ctx.Err(), want)
+		}
+	})
 }

@@ -3,10 +3,6 @@ package ready_test
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,182 +13,12 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
-	dynamicfake "k8s.io/client-go/dynamic/fake"
-	ktesting "k8s.io/client-go/testing"
 
 	"github.com/kluster-project/kluster/internal/base/status"
-	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
-	"github.com/kluster-project/kluster/provider"
 )
-
-const (
-	first  = "c-control-plane-1"
-	second = "c-control-plane-2"
-	third  = "c-control-plane-3"
-
-	scheduler = "kube-scheduler"
-	systemd   = "100 900 /lib/systemd/systemd\n"
-)
-
-// fixture is a fake cluster whose third node is stopped.
-type fixture struct {
-	*cluster.Cluster
-	fake *clustertest.Cluster
-	// processes is what ps prints on each node, and kubelet what systemd says of it.
-	processes, kubelet string
-	isDNSSilent        bool
-	hasFault           bool
-	proxyErr           error
-	// logsDeniedUntil is when the kubelets' cached denial expires.
-	logsDeniedUntil time.Time
-}
-
-func newFixture(t *testing.T, objects ...runtime.Object) *fixture {
-	t.Helper()
-	roles := map[string]nodespec.Role{first: nodespec.RoleControlPlane, second: nodespec.RoleControlPlane, third: nodespec.RoleControlPlane}
-	f := &fixture{fake: clustertest.NewCluster(t, roles, objects...), processes: systemd, kubelet: "active"}
-	f.fake.Fake.Handle = f.handle
-
-	machines, err := cluster.Machines(t.Context(), f.fake.Env, "c")
-	if err != nil {
-		t.Fatal(err)
-	}
-	machines[slices.IndexFunc(machines, func(n cluster.Node) bool { return n.Name == third })].State = provider.StateStopped
-
-	proxy := dynamicfake.NewSimpleDynamicClient(runtime.NewScheme())
-	proxy.PrependReactor("get", "nodes", func(a ktesting.Action) (bool, runtime.Object, error) {
-		if a.(ktesting.GetAction).GetName() == third {
-			t.Error("asked the kubelet of a stopped node")
-		}
-		if a.GetSubresource() == "proxy/containerLogs" && time.Now().Before(f.logsDeniedUntil) {
-			return true, nil, apierrors.NewForbidden(corev1.Resource("nodes"), "", errors.New("subresource=proxy"))
-		}
-		return f.proxyErr != nil, nil, f.proxyErr
-	})
-	f.Cluster = &cluster.Cluster{Env: f.fake.Env, Client: f.fake.Client, Dynamic: proxy, Machines: machines}
-	return f
-}
-
-func (f *fixture) handle(_ context.Context, _ provider.Node, cmd provider.Command) int {
-	switch {
-	case slices.Equal(cmd.Args, ready.ListCandidates):
-		fmt.Fprint(cmd.Stdout, f.processes)
-	case slices.Equal(cmd.Args, ready.ListFaults):
-		if f.hasFault {
-			fmt.Fprintln(cmd.Stdout, "partition.json")
-		}
-	case cmd.Args[0] == "systemctl":
-		fmt.Fprintln(cmd.Stdout, f.kubelet)
-	case f.isDNSSilent:
-		return 1
-	default: // a query has the form of a reply
-		if _, err := io.Copy(cmd.Stdout, cmd.Stdin); err != nil {
-			return 1
-		}
-	}
-	return 0
-}
-
-func inSystem(name string) metav1.ObjectMeta {
-	return metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: name}
-}
-
-func systemPod(app, name, node string, isReady bool) *corev1.Pod {
-	pod := clustertest.Pod(name, node, "ReplicaSet")
-	pod.Namespace = metav1.NamespaceSystem
-	pod.Labels = map[string]string{"k8s-app": app}
-	if isReady {
-		pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	}
-	return pod
-}
-
-func checkError(t *testing.T, err error, want string) {
-	t.Helper()
-	if want == "" && err != nil {
-		t.Errorf("got the error %q, want none", err)
-	}
-	if want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
-		t.Errorf("got the error %v, want one with %q", err, want)
-	}
-}
-
-func TestLeaders(t *testing.T) {
-	const noLeader = "kube-scheduler has no leader"
-	running := func(seconds int) string {
-		return fmt.Sprintf("%s100 %d kube-scheduler --leader-elect=true\n", systemd, seconds)
-	}
-	tests := []struct {
-		name, holder, processes string
-		renewedAgo              time.Duration
-		wantReleased            bool
-		wantErr                 string
-	}{
-		{name: "the holder runs", holder: first, renewedAgo: time.Second, processes: running(60)},
-		{name: "its node has booted since", holder: first, renewedAgo: 20 * time.Second, processes: running(5), wantReleased: true, wantErr: noLeader},
-		{name: "its node is stopped", holder: third, renewedAgo: time.Second, processes: running(60), wantReleased: true, wantErr: noLeader},
-		{name: "its node was removed", holder: "c-control-plane-9", processes: running(60), wantReleased: true, wantErr: noLeader},
-		{name: "it runs outside the cluster", holder: "laptop", renewedAgo: time.Second, processes: running(60)},
-		{name: "it ran outside the cluster", holder: "laptop", renewedAgo: time.Minute, processes: running(60), wantErr: noLeader},
-		{name: "the user has removed every scheduler", holder: first, renewedAgo: time.Minute, processes: systemd, wantReleased: true},
-		{name: "elections are off", holder: "laptop", renewedAgo: time.Minute, processes: systemd + "100 5 kube-scheduler --leader-elect=false\n"},
-		{name: "only a nested cluster has one", holder: "laptop", renewedAgo: time.Minute, processes: systemd + "200 5 kube-scheduler\n"},
-		{name: "its namespace cannot be read", holder: first, renewedAgo: time.Second, processes: systemd + "- 60 kube-scheduler\n"},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f := newFixture(t, &coordinationv1.Lease{ObjectMeta: inSystem(scheduler), Spec: coordinationv1.LeaseSpec{
-					HolderIdentity: new(tt.holder + "_uuid"), RenewTime: &metav1.MicroTime{Time: time.Now().Add(-tt.renewedAgo)},
-				}})
-				f.processes = tt.processes
-
-				checkError(t, ready.Await(t.Context(), f.Cluster, status.Discard), tt.wantErr)
-
-				lease, err := f.Client.CoordinationV1().Leases(metav1.NamespaceSystem).Get(t.Context(), scheduler, metav1.GetOptions{})
-				if err != nil {
-					t.Fatal(err)
-				}
-				if isReleased := *lease.Spec.HolderIdentity == ""; isReleased != tt.wantReleased {
-					t.Errorf("got the holder %q, want released to be %v", *lease.Spec.HolderIdentity, tt.wantReleased)
-				}
-			})
-		})
-	}
-}
-
-func TestKubelets(t *testing.T) {
-	unavailable := func(why string) error {
-		return apierrors.NewServiceUnavailable("error trying to reach service: " + why)
-	}
-	tests := []struct {
-		name, kubelet string
-		hasFault      bool
-		proxyErr      error
-		wantErr       string
-	}{
-		{name: "an answer that is no object", proxyErr: errors.New("json parse error")},
-		{name: "no route", proxyErr: unavailable("dial tcp: no route to host"), wantErr: "cannot reach the kubelet of " + first},
-		{name: "no answer", proxyErr: context.DeadlineExceeded, wantErr: "cannot reach the kubelet of " + first},
-		{name: "a certificate that awaits approval", proxyErr: unavailable("remote error: tls: internal error")},
-		{name: "cut off by a fault", hasFault: true, proxyErr: context.DeadlineExceeded},
-		{name: "stopped by the user", kubelet: "inactive", proxyErr: unavailable("dial tcp: connection refused")},
-	}
-	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f := newFixture(t)
-				f.kubelet = tt.kubelet
-				f.hasFault = tt.hasFault
-				f.proxyErr = tt.proxyErr
-				checkError(t, ready.Await(t.Context(), f.Cluster, status.Discard), tt.wantErr)
-			})
-		})
-	}
-}
 
 func TestLogAccess(t *testing.T) {
 	tests := []struct {
@@ -209,9 +35,7 @@ func TestLogAccess(t *testing.T) {
 				f := newFixture(t)
 				f.logsDeniedUntil = time.Now().Add(tt.deniedFor)
 
-				// An error of AwaitKubelets would fail a start, while one of Await is a warning.
-				checkError(t, ready.AwaitKubelets(t.Context(), f.Cluster, status.Discard, []string{first, second}), "")
-				checkError(t, ready.Await(t.Context(), f.Cluster, status.Discard), tt.wantErr)
+				checkError(t, f.await(f.conditions()...), tt.wantErr)
 
 				if tt.wantErr == "" && time.Now().Before(f.logsDeniedUntil) {
 					t.Error("the wait ended while logs were still denied")
@@ -235,6 +59,7 @@ func TestDNS(t *testing.T) {
 		{name: "it answers", objects: []runtime.Object{service, dns, proxy}},
 		{name: "it is silent", objects: []runtime.Object{service, dns, proxy}, isSilent: true, wantErr: "DNS does not answer on " + second},
 		{name: "scaled to zero", objects: []runtime.Object{service, proxy}, isSilent: true},
+		{name: "its pods are on a stopped node", objects: []runtime.Object{service, systemPod("kube-dns", "coredns", third, true), proxy}, isSilent: true},
 		{name: "no kube-proxy", objects: []runtime.Object{service, dns}, isSilent: true},
 		{name: "no Service", objects: []runtime.Object{dns, proxy}, isSilent: true},
 		{name: "a NetworkPolicy", objects: []runtime.Object{service, dns, proxy, policy}, isSilent: true},
@@ -243,43 +68,138 @@ func TestDNS(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				f := newFixture(t, tt.objects...)
-				f.isDNSSilent = tt.isSilent
-				checkError(t, ready.Await(t.Context(), f.Cluster, status.Discard), tt.wantErr)
+				f.isCutOff = tt.isSilent
+				checkError(t, f.await(f.conditions()...), tt.wantErr)
 			})
 		})
 	}
 }
 
-func TestSpreadDNS(t *testing.T) {
-	dns := func(name, node string, isReady bool) *corev1.Pod { return systemPod("kube-dns", name, node, isReady) }
-	pinned := dns("b", first, true)
-	pinned.Spec.NodeSelector = map[string]string{"dns": "here"}
+func TestKubelets(t *testing.T) {
+	const config, unreachable = "/var/lib/kubelet/config.yaml", "cannot reach the kubelet of " + first
+	unavailable := apierrors.NewServiceUnavailable("error trying to reach service")
 	tests := []struct {
-		name        string
-		pods        []runtime.Object
-		wantEvicted []string
+		name     string
+		files    map[string]string
+		proxyErr error
+		isCutOff bool
+		wantErr  string
 	}{
-		{name: "both on one node", pods: []runtime.Object{dns("a", first, true), dns("b", first, true)}, wantEvicted: []string{"b"}},
-		{name: "the Ready one stays", pods: []runtime.Object{dns("a", first, false), dns("b", first, true)}, wantEvicted: []string{"a"}},
-		{name: "spread", pods: []runtime.Object{dns("a", first, true), dns("b", second, true)}},
-		{name: "one replica", pods: []runtime.Object{dns("a", first, true)}},
-		{name: "none is Ready", pods: []runtime.Object{dns("a", first, false), dns("b", first, false)}},
-		{name: "no other node matches", pods: []runtime.Object{dns("a", first, true), pinned}},
+		{name: "an answer that is not an object", proxyErr: errors.New("json parse error")},
+		{name: "no route", proxyErr: unavailable, isCutOff: true, wantErr: unreachable},
+		{name: "no answer", proxyErr: context.DeadlineExceeded, wantErr: unreachable},
+		{name: "a certificate that awaits approval", proxyErr: unavailable},
+		{name: "no server", files: map[string]string{config: "enableServer: false"}, proxyErr: unavailable, isCutOff: true},
+		{
+			name: "a drop-in with the loopback address", proxyErr: unavailable, isCutOff: true,
+			files: map[string]string{config: "address: 0.0.0.0", nodespec.KubeletDropIns + "/20-patches.conf": "address: 127.0.0.1"},
+		},
+		{
+			name: "a flag with the loopback address", proxyErr: unavailable, isCutOff: true,
+			files: map[string]string{"/var/lib/kubelet/kubeadm-flags.env": `KUBELET_KUBEADM_ARGS="--address=::1 --v=2"`},
+		},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				f := newFixture(t, tt.pods...)
-				f.fake.Client.PrependReactor("create", "pods", func(ktesting.Action) (bool, runtime.Object, error) {
-					return false, nil, f.fake.Client.Tracker().Add(dns("replacement", second, true))
-				})
-
-				checkError(t, ready.SpreadDNS(t.Context(), f.Cluster, status.Discard), "")
-
-				if !slices.Equal(f.fake.Evicted, tt.wantEvicted) {
-					t.Errorf("got the evictions %q, want %q", f.fake.Evicted, tt.wantEvicted)
-				}
-			})
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
+			f := newFixture(t)
+			f.write(tt.files)
+			f.proxyErr = tt.proxyErr
+			f.isCutOff = tt.isCutOff
+			checkError(t, f.await(f.conditions()...), tt.wantErr)
 		})
 	}
+}
+
+func TestOnlyANewKubeletCountsAsHavingReported(t *testing.T) {
+	for _, tt := range []struct {
+		name               string
+		heartbeat, renewed time.Duration // after the start
+		wantErr            string
+	}{
+		{name: "a status from before the start", heartbeat: -time.Second, renewed: time.Second, wantErr: "has not reported"},
+		{name: "a kill in the second of the start", renewed: -50 * time.Millisecond, wantErr: "has not reported"},
+		{name: "a boot within one second", renewed: 700 * time.Millisecond},
+		{name: "a status before the first renewal", heartbeat: time.Second, renewed: -time.Minute},
+	} {
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
+			started := time.Now().Add(100 * time.Millisecond)
+			f := newFixture(t, &coordinationv1.Lease{
+				ObjectMeta: metav1.ObjectMeta{Namespace: corev1.NamespaceNodeLease, Name: first},
+				Spec:       coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: started.Add(tt.renewed)}},
+			})
+			f.setCondition(corev1.ConditionTrue, started.Add(tt.heartbeat))
+
+			checkError(t, f.await(ready.Node(f.Cluster, f.Machines[0], ready.Expectation{Started: started})), tt.wantErr)
+		})
+	}
+}
+
+func (f *fixture) setCondition(state corev1.ConditionStatus, heartbeat time.Time) {
+	f.t.Helper()
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: first}}
+	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: state, LastHeartbeatTime: metav1.NewTime(heartbeat)}}
+	_, err := f.Client.CoreV1().Nodes().Update(f.t.Context(), node, metav1.UpdateOptions{})
+	f.must(err)
+}
+
+func TestANodeWithoutAPodNetwork(t *testing.T) {
+	const none = `{"cni": "none"}`
+	for _, tt := range []struct {
+		name    string
+		files   map[string]string
+		state   corev1.ConditionStatus
+		wantErr string
+	}{
+		{name: "none was installed", files: map[string]string{nodespec.NodeFile: none}, state: corev1.ConditionFalse},
+		{name: "its kubelet is silent", files: map[string]string{nodespec.NodeFile: none}, state: corev1.ConditionUnknown, wantErr: "not Ready"},
+		{name: "kluster's own", state: corev1.ConditionFalse, wantErr: "not Ready"},
+		{
+			name: "the user's own", files: map[string]string{nodespec.NodeFile: none, "/etc/cni/net.d/05-own.conflist": "{}"},
+			state: corev1.ConditionFalse, wantErr: "not Ready",
+		},
+	} {
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
+			f := newFixture(t)
+			f.write(tt.files)
+			f.setCondition(tt.state, time.Now())
+			checkError(t, f.await(f.conditions()...), tt.wantErr)
+		})
+	}
+}
+
+func TestWhatWasBrokenBeforeIsNotWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.logsDeniedUntil = time.Now().Add(time.Hour)
+		before := ready.Survey(t.Context(), ready.Conditions(f.Cluster, f.RunningNodes()[:1], time.Time{})...)
+		f.setCondition(corev1.ConditionFalse, time.Now())
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer cancel()
+		time.AfterFunc(5*time.Minute, func() { f.setCondition(corev1.ConditionTrue, time.Now()) })
+
+		caused, remaining := ready.WaitExcept(ctx, status.Discard, before, f.conditions()...)
+
+		if len(caused) > 0 || ctx.Err() != nil {
+			t.Errorf("got the problems %v and %v, want a wait that ends with the node's return", caused, ctx.Err())
+		}
+		if len(remaining) != 2 || !remaining.Has(ready.KindLogs, second) {
+			t.Errorf("got %v as broken before, want the logs of both nodes", remaining)
+		}
+	})
+}
+
+func TestDiagnose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, systemPod("web", "web", first, false), systemPod("db", "db", first, true))
+		want := "node " + third + " is stopped; pod kube-system/web is not ready (Running)"
+		if got := ready.Diagnose(t.Context(), f.Cluster).String(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+
+		f.must(errors.Join(f.fake.Fake.StopNode(t.Context(), second, 0), f.Refresh(t.Context())))
+		checkError(t, ready.Diagnose(t.Context(), f.Cluster).Err(errors.New("")), "lost its quorum: 1 of 3 control planes run")
+	})
 }

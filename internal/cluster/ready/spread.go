@@ -13,7 +13,6 @@ import (
 	schedulinghelpers "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
-	"k8s.io/utils/ptr"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -64,9 +63,6 @@ func podsOf(kind string, pods []*corev1.Pod) []*corev1.Pod {
 
 // crowdedPods returns the pods if there are several, all on one node, and one of them is Ready.
 func crowdedPods(pods []*corev1.Pod) []*corev1.Pod {
-	pods = xslices.Filter(pods, func(pod *corev1.Pod) bool {
-		return ptr.Deref(metav1.GetControllerOf(pod), metav1.OwnerReference{}).Kind == "ReplicaSet"
-	})
 	isElsewhere := func(pod *corev1.Pod) bool { return pod.Spec.NodeName != pods[0].Spec.NodeName }
 	if len(pods) < 2 || slices.ContainsFunc(pods, isElsewhere) || !slices.ContainsFunc(pods, readiness.PodReady) {
 		return nil

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
-	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -208,7 +208,7 @@ func TestAwaitNamesWhatIsBehind(t *testing.T) {
 			t.Helper()
 			w := newWorld()
 			test.change(w)
-			err := Await(t.Context(), clustertest.Open(t, w.start(t).Env), status.Discard)
+			err := await(t, w.start(t).Env)
 			if (err == nil) != (test.want == "") || !strings.Contains(fmt.Sprint(err), test.want) {
 				t.Errorf("got error %v, want %q", err, test.want)
 			}
@@ -248,7 +248,7 @@ func TestAddressesThatAPolicyClosesAreNotProbed(t *testing.T) {
 				t.Fatal(err)
 			}
 
-			err = Await(t.Context(), clustertest.Open(t, c.Env), status.Discard)
+			err = await(t, c.Env)
 
 			probed := strings.Contains(fmt.Sprint(err), "is not reachable")
 			if probed != test.wantProbe || !probed && err != nil {
@@ -270,9 +270,17 @@ func TestAwaitEndsWhenANodeCatchesUp(t *testing.T) {
 			}
 			return newWorld().handle(ctx, n, cmd)
 		}
-		err := Await(t.Context(), clustertest.Open(t, c.Env), status.Discard)
+		err := await(t, c.Env)
 		if took := time.Since(began); err != nil || took < backOff || took > backOff+5*time.Second {
 			t.Errorf("got error %v after %v, want none after %v", err, took, backOff)
 		}
 	})
+}
+
+// await repeats the check for up to a minute.
+func await(t *testing.T, env *cluster.Env) error {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	return wait.Until(ctx, wait.Steady(time.Second), NewCheck(clustertest.Connect(t, env)))
 }

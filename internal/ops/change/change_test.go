@@ -53,7 +53,7 @@ func optionsOf(kind changespec.Kind) change.Options {
 
 // roll takes node c-2 out of service, and calls during meanwhile.
 func roll(ctx context.Context, c *clustertest.Cluster, opt change.Options, during func() error) (*workload.Verdict, error) {
-	return change.Run(ctx, c.Env, opt, func(ctx context.Context, locked *change.Change) error {
+	o, err := change.Run(ctx, c.Env, opt, func(ctx context.Context, locked *change.Change) error {
 		if err := locked.Begin(ctx); err != nil {
 			return err
 		}
@@ -68,6 +68,7 @@ func roll(ctx context.Context, c *clustertest.Cluster, opt change.Options, durin
 		}})
 		return err
 	})
+	return o.Verdict, err
 }
 
 func nothing() error { return nil }

@@ -17,6 +17,8 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
+	"github.com/kluster-project/kluster/internal/ops/lifecycle/certs"
+	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -105,22 +107,18 @@ func TestRenewalRestartsTheKubeletsLastAndWaitsForThem(t *testing.T) {
 	})
 }
 
-func TestRenewalWarnsAboutAStoppedLoadBalancer(t *testing.T) {
+func TestRenewalNamesAStoppedLoadBalancer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		must(t, w.creation(t.Context()))
 		stop := lifecycle.Options{Verb: lifecycle.Stop, Cluster: "c", Nodes: []string{"c-lb"}, Timeout: time.Minute}
 		_, err := lifecycle.Run(t.Context(), w.Env, stop)
 		must(t, err)
-		var said bytes.Buffer
-		display := status.New(status.Options{Out: &said})
-		w.Reporter = display
 
-		err = w.renewal(t.Context())
-		display.Close()
+		renewed, err := certs.Renew(t.Context(), w.Env, certs.Options{Cluster: "c", Kubeconfig: w.Config, Timeout: time.Minute})
 		must(t, err)
-		if want := "kluster node start c-lb"; !strings.Contains(said.String(), want) {
-			t.Errorf("got the output %q, want %q in it", said.String(), want)
+		if got, want := fmt.Sprint(failure.Hints(renewed.AlreadyBroken.Err(outcome.ErrNotReady))), "kluster node start c-lb"; !strings.Contains(got, want) {
+			t.Errorf("got the hints %s, want %q in them", got, want)
 		}
 	})
 }

@@ -91,24 +91,18 @@ func (w *world) reportHeartbeats() {
 	w.Clients = func(conf []byte) (kubernetes.Interface, dynamic.Interface, error) {
 		client, dynamicClient, err := clients(conf)
 		if api, ok := client.(*fake.Clientset); ok {
-			api.PrependReactor("list", "leases", w.listHeartbeats)
+			api.PrependReactor("get", "leases", w.getHeartbeat)
 		}
 		return client, dynamicClient, err
 	}
 }
 
-func (w *world) listHeartbeats(k8stesting.Action) (bool, runtime.Object, error) {
-	list := &coordinationv1.LeaseList{}
-	if time.Now().Before(w.silentUntil) {
-		return true, list, nil
+func (w *world) getHeartbeat(action k8stesting.Action) (bool, runtime.Object, error) {
+	lease := &coordinationv1.Lease{}
+	if !time.Now().Before(w.silentUntil) {
+		lease.Spec.RenewTime = new(metav1.NowMicro())
 	}
-	for _, n := range w.create.Config.Nodes {
-		list.Items = append(list.Items, coordinationv1.Lease{
-			ObjectMeta: metav1.ObjectMeta{Name: n.Name, Namespace: corev1.NamespaceNodeLease},
-			Spec:       coordinationv1.LeaseSpec{RenewTime: new(metav1.NowMicro())},
-		})
-	}
-	return true, list, nil
+	return action.GetNamespace() == corev1.NamespaceNodeLease, lease, nil
 }
 
 func etcdWithANode(t *testing.T) []byte {

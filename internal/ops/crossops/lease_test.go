@@ -70,9 +70,9 @@ func TestLockOfAnotherHostLastsAsLongAsItsLease(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t)
 			must(t, w.creation(t.Context()))
-			machines, err := cluster.Machines(t.Context(), w.Env, "c")
-			must(t, err)
 			alice, cutOff := w.alice(t)
+			machines, err := cluster.Machines(t.Context(), alice, "c")
+			must(t, err)
 			_, unlock, err := clusterlock.Acquire(t.Context(), alice, changespec.Upgrade, "c", machines)
 			must(t, err)
 			defer unlock()
@@ -176,9 +176,9 @@ func TestLoserOfARaceNamesTheWinner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		must(t, w.creation(t.Context()))
-		machines, err := cluster.Machines(t.Context(), w.Env, "c")
-		must(t, err)
 		alice, _ := w.alice(t)
+		machines, err := cluster.Machines(t.Context(), alice, "c")
+		must(t, err)
 		tries, unlock := 0, func() {}
 		defer func() { unlock() }()
 		w.Fake.Fail = func(op, _ string) error {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/dynamic"
@@ -103,7 +104,7 @@ func TestPortToUnsuitableService(t *testing.T) {
 	internal.Spec.Type = corev1.ServiceTypeClusterIP
 	l, _, _ := withServices(t, internal, loadBalancerService("web", "172.28.0.128", 80))
 	for text, want := range map[string]string{
-		"0:svc/db:80":       `LoadBalancer Service "default/db" not found`,
+		"0:svc/db:80":       `Service "default/db" has the type ClusterIP, but a host port needs LoadBalancer`,
 		"0:svc/shop/web:80": `LoadBalancer Service "shop/web" not found`,
 		"0:svc/web:81":      `Service "default/web" has no TCP port 81`,
 	} {
@@ -129,5 +130,32 @@ func TestPortWarnings(t *testing.T) {
 		if err != nil || !strings.Contains(printed.text, want) || want == "" && printed.text != "" || strings.Contains(printed.text, "%!") {
 			t.Errorf("%s: %v, printed %q, want %q", text, err, printed.text, want)
 		}
+	}
+}
+
+func TestPortNamesTheTypeOfAService(t *testing.T) {
+	web := loadBalancerService("web", "", 80)
+	web.Spec.Type = corev1.ServiceTypeClusterIP
+	l, _, _ := withServices(t, web)
+
+	_, err := l.addPort(t.Context(), "0:svc/web:80")
+
+	got := fmt.Sprint(err, failure.Hints(err))
+	if !strings.Contains(got, "has the type ClusterIP") || !strings.Contains(got, "kubectl patch service web -n default") {
+		t.Errorf("got %s, want the type and the command that changes it", got)
+	}
+}
+
+func TestPortNamesAServiceWithoutReadyPods(t *testing.T) {
+	endpoints := &discoveryv1.EndpointSlice{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "web", Labels: map[string]string{discoveryv1.LabelServiceName: "web"}},
+		Endpoints:  []discoveryv1.Endpoint{{Conditions: discoveryv1.EndpointConditions{Ready: new(false)}}},
+	}
+	l, _, printed := withServices(t, loadBalancerService("web", "172.28.0.128", 80), endpoints)
+
+	_, err := l.addPort(t.Context(), "0:svc/web:80")
+
+	if want := "Service default/web has no ready pod"; err != nil || !strings.Contains(printed.text, want) {
+		t.Errorf("got the error %v and the notes %q, want %q", err, printed.text, want)
 	}
 }

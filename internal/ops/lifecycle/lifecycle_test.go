@@ -439,24 +439,22 @@ func TestLifecycleFailures(t *testing.T) {
 }
 
 func TestLifecycleWithoutPodNetwork(t *testing.T) {
-	l := newLiving(t, clustertest.ThreeControlPlanes)
-	for name, cni := range map[string]string{"c-1": "none", "c-2": "default"} {
-		n, err := l.Client.CoreV1().Nodes().Get(t.Context(), name, metav1.GetOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		n.Status.Conditions[0].Status = corev1.ConditionFalse
-		n.Status.Conditions[0].Message = "container runtime network not ready: NetworkReady=false reason:NetworkPluginNotReady"
-		if _, err := l.Client.CoreV1().Nodes().Update(t.Context(), n, metav1.UpdateOptions{}); err != nil {
-			t.Fatal(err)
-		}
-		if err := l.Fake.WriteFile(name, nodespec.NodeFile, fmt.Appendf(nil, `{"cni": %q, "addrs": ["10.0.0.1"]}`, cni)); err != nil {
-			t.Fatal(err)
-		}
-		_, err = l.do(t, Options{Verb: Restart, Nodes: []string{name}, Timeout: time.Second})
-		if (err == nil) != (cni == "none") {
-			t.Errorf("cni %s: %v", cni, err)
-		}
+	for cni, wantErr := range map[string]string{"none": "", "default": "NetworkPluginNotReady"} {
+		clustertest.InBubble(t, cni, func(t *testing.T) {
+			t.Helper()
+			l := newLiving(t, clustertest.ThreeControlPlanes)
+			checkError(t, l.conclude(t, Options{Verb: Stop, Nodes: []string{"c-1"}}), "")
+
+			n, err := l.Client.CoreV1().Nodes().Get(t.Context(), "c-1", metav1.GetOptions{})
+			checkError(t, err, "")
+			n.Status.Conditions[0].Status = corev1.ConditionFalse
+			n.Status.Conditions[0].Message = "container runtime network not ready: NetworkReady=false reason:NetworkPluginNotReady"
+			_, err = l.Client.CoreV1().Nodes().Update(t.Context(), n, metav1.UpdateOptions{})
+			checkError(t, err, "")
+			checkError(t, l.Fake.WriteFile("c-1", nodespec.NodeFile, fmt.Appendf(nil, `{"cni": %q, "addrs": ["10.0.0.1"]}`, cni)), "")
+
+			checkError(t, l.conclude(t, Options{Verb: Start, Nodes: []string{"c-1"}, Timeout: time.Minute}), wantErr)
+		})
 	}
 }
 

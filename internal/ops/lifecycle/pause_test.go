@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -46,7 +44,8 @@ func leaseOf(name string, acquired, renewed time.Time) *coordinationv1.Lease {
 	return &coordinationv1.Lease{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Namespace: "x"},
 		Spec: coordinationv1.LeaseSpec{
-			LeaseDurationSeconds: new(int32(15)), AcquireTime: new(metav1.NewMicroTime(acquired)), RenewTime: new(metav1.NewMicroTime(renewed)),
+			HolderIdentity: new("leader"), LeaseDurationSeconds: new(int32(15)),
+			AcquireTime: new(metav1.NewMicroTime(acquired)), RenewTime: new(metav1.NewMicroTime(renewed)),
 		},
 	}
 }
@@ -114,7 +113,7 @@ func TestResumeWaitsUntilTheClusterHasRecovered(t *testing.T) {
 		// set breaks something just after the resume, and repairs it after the given time.
 		set                    func(*testing.T, *living, bool) error
 		repair, renewal, waits time.Duration
-		warning                string
+		wantErr                string
 	}{
 		"nothing happens":     {renewal: time.Millisecond, waits: noticeTime},
 		"a leader is late":    {renewal: 7 * time.Second, waits: 7 * time.Second},
@@ -122,7 +121,7 @@ func TestResumeWaitsUntilTheClusterHasRecovered(t *testing.T) {
 		"a node fails":        {set: setNode, repair: 9 * time.Second, renewal: time.Millisecond, waits: 9 * time.Second},
 		"an endpoint fails":   {set: setEndpoint, repair: 9 * time.Second, renewal: time.Millisecond, waits: 9 * time.Second},
 		"a pod fails":         {set: setPod, repair: 9 * time.Second, renewal: time.Millisecond, waits: 9 * time.Second},
-		"a pod stays unready": {set: setPod, repair: never, renewal: time.Millisecond, waits: time.Minute, warning: "x/web"},
+		"a pod stays unready": {set: setPod, repair: never, renewal: time.Millisecond, waits: time.Minute, wantErr: "x/web"},
 	} {
 		clustertest.InBubble(t, name, func(t *testing.T) {
 			t.Helper()
@@ -145,18 +144,12 @@ func TestResumeWaitsUntilTheClusterHasRecovered(t *testing.T) {
 					}
 				}).Stop()
 			}
-			var out strings.Builder
-			display := status.New(status.Options{Out: &out})
-			l.Env.Reporter = display
 			began := time.Now()
-			_, err := l.do(t, Options{Verb: Resume, Timeout: time.Hour})
-			display.Close()
-			if took := time.Since(began); err != nil || took < test.waits || took > test.waits+2*time.Second {
-				t.Errorf("took %v, want %v; error: %v", took, test.waits, err)
+			err := l.conclude(t, Options{Verb: Resume, Timeout: time.Hour})
+			if took := time.Since(began); took < test.waits || took > test.waits+2*time.Second {
+				t.Errorf("took %v, want %v", took, test.waits)
 			}
-			if _, warning, warned := strings.Cut(out.String(), "warning: "); warned != (test.warning != "") || !strings.Contains(warning, test.warning) {
-				t.Errorf("want warning %q, got:\n%s", test.warning, out.String())
-			}
+			checkError(t, err, test.wantErr)
 		})
 	}
 }

@@ -14,7 +14,6 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/ops/change"
@@ -56,6 +55,25 @@ func endpointsAt(ip string) *discoveryv1.EndpointSlice {
 	}
 }
 
+// conclude runs a command, and returns the error that decides its exit status.
+func (l *living) conclude(t *testing.T, opt Options) error {
+	t.Helper()
+	opt.Cluster = "c"
+	result, err := Run(t.Context(), l.Env, opt)
+	if result == nil {
+		return err
+	}
+	return result.Err("done", err)
+}
+
+// checkError expects no error if want is empty.
+func checkError(t *testing.T, err error, want string) {
+	t.Helper()
+	if (err != nil) != (want != "") || err != nil && !strings.Contains(err.Error(), want) {
+		t.Errorf("got the error %v, want %q", err, want)
+	}
+}
+
 func TestStartWaitsForPods(t *testing.T) {
 	const never = 24 * time.Hour
 	for name, test := range map[string]struct {
@@ -64,12 +82,12 @@ func TestStartWaitsForPods(t *testing.T) {
 		uptime        string        // of a node that already runs, in seconds
 		pod, endpoint time.Duration // delays until the pod and its endpoint are updated
 		waits         time.Duration
-		warning       string
+		wantErr       string
 	}{
 		"pod and endpoint recover": {pod: 10 * time.Second, endpoint: 20 * time.Second, waits: 20 * time.Second},
-		"pod does not recover":     {opt: Options{Timeout: 5 * time.Minute}, pod: never, endpoint: never, waits: 5 * time.Minute, warning: "ReplicaSet x/web (0 of 1 ready)"},
-		"endpoint stays stale":     {pod: 10 * time.Second, endpoint: never, waits: 70 * time.Second, warning: "not yet an endpoint of Service x/web"},
-		"short timeout":            {opt: Options{Timeout: 30 * time.Second}, pod: never, endpoint: never, waits: 30 * time.Second, warning: "x/web"},
+		"pod does not recover":     {opt: Options{Timeout: 5 * time.Minute}, pod: never, endpoint: never, waits: 5 * time.Minute, wantErr: "ReplicaSet x/web is broken"},
+		"endpoint stays stale":     {opt: Options{Timeout: 2 * time.Minute}, pod: 10 * time.Second, endpoint: never, waits: 2 * time.Minute, wantErr: "not yet an endpoint of Service x/web"},
+		"short timeout":            {opt: Options{Timeout: 30 * time.Second}, pod: never, endpoint: never, waits: 30 * time.Second, wantErr: "x/web"},
 		"pod never ran":            {neverRan: true, pod: never, endpoint: never},
 		"single node":              {opt: Options{Nodes: []string{"c-1"}}, pod: 10 * time.Second, endpoint: 20 * time.Second, waits: 20 * time.Second},
 		"started by Docker":        {opt: Options{Verb: Start}, uptime: "2", pod: 10 * time.Second, endpoint: 20 * time.Second, waits: 20 * time.Second},
@@ -100,20 +118,13 @@ func TestStartWaitsForPods(t *testing.T) {
 			defer time.AfterFunc(test.endpoint, func() {
 				_, _ = l.Client.DiscoveryV1().EndpointSlices("x").Update(t.Context(), endpointsAt("10.0.0.2"), metav1.UpdateOptions{})
 			}).Stop()
-			var out strings.Builder
-			display := status.New(status.Options{Out: &out})
-			l.Env.Reporter = display
 			opt, began := test.opt, time.Now()
 			opt.Verb, opt.Timeout = cmp.Or(opt.Verb, Restart), cmp.Or(opt.Timeout, time.Hour)
-			_, err := l.do(t, opt)
-			display.Close()
-			if took := time.Since(began); err != nil || took < test.waits || took > test.waits+5*time.Second {
-				t.Errorf("took %v, want %v; error: %v", took, test.waits, err)
+			err := l.conclude(t, opt)
+			if took := time.Since(began); took < test.waits || took > test.waits+5*time.Second {
+				t.Errorf("took %v, want %v", took, test.waits)
 			}
-			_, warning, warned := strings.Cut(out.String(), "warning: ")
-			if warned != (test.warning != "") || !strings.Contains(warning, test.warning) || !strings.HasPrefix(out.String(), "✓ Stopping c") && len(opt.Nodes) == 0 && opt.Verb == Restart {
-				t.Errorf("want warning %q, got:\n%s", test.warning, out.String())
-			}
+			checkError(t, err, test.wantErr)
 		})
 	}
 }
@@ -123,9 +134,9 @@ func TestStartUsesTheBaselineOfStop(t *testing.T) {
 	for _, tt := range []struct {
 		name            string
 		before, atStart corev1.ConditionStatus
-		wantWarning     bool
+		wantErr         string
 	}{
-		{name: "a pod that worked", before: corev1.ConditionTrue, atStart: corev1.ConditionFalse, wantWarning: true},
+		{name: "a pod that worked", before: corev1.ConditionTrue, atStart: corev1.ConditionFalse, wantErr: "ReplicaSet x/web is broken"},
 		{name: "a pod that was never ready", before: corev1.ConditionFalse, atStart: corev1.ConditionTrue},
 	} {
 		clustertest.InBubble(t, tt.name, func(t *testing.T) {
@@ -142,15 +153,11 @@ func TestStartUsesTheBaselineOfStop(t *testing.T) {
 
 			pod.Status.Conditions[0].Status = corev1.ConditionFalse
 			pod.Status.Conditions[1].Status = tt.atStart
-			var out strings.Builder
-			display := status.New(status.Options{Out: &out})
-			l.Env.Reporter = display
-			err := errors.Join(l.Client.Tracker().Update(apicall.Pods, pod, "x"), life(l.Env, Start)(t.Context()))
-			display.Close()
-
-			if got := strings.Contains(out.String(), "ReplicaSet x/web (0 of 1"); err != nil || got != tt.wantWarning {
-				t.Errorf("got the error %v and the output\n%s\nwant a warning: %t", err, &out, tt.wantWarning)
+			if err := l.Client.Tracker().Update(apicall.Pods, pod, "x"); err != nil {
+				t.Fatal(err)
 			}
+
+			checkError(t, l.conclude(t, Options{Verb: Start, Timeout: time.Minute}), tt.wantErr)
 			if hasRecord, err := change.HasRecord(t.Context(), l.Env, "c"); err != nil || hasRecord {
 				t.Errorf("after the verdict, got a record: %t, and the error %v; want neither", hasRecord, err)
 			}

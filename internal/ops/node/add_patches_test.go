@@ -8,6 +8,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
+	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 

@@ -419,7 +419,7 @@ func TestAddressesAreBelowThoseOfServices(t *testing.T) {
 		{"10.0.0.0/28", 7, 0},  // the last nodes already use part of the Service range
 	} {
 		p := netip.MustParsePrefix(tt.subnet)
-		a := &addition{locked: &change.Change{}, placed: &provision.Placed{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
+		a := &addition{locked: &change.Change{Cluster: &cluster.Cluster{}}, placed: &provision.Placed{Facts: cluster.Facts{Subnets: []netip.Prefix{p}}}}
 		for i := range tt.nodes {
 			n := cluster.Node{Node: provider.Node{Name: fmt.Sprint(i), Addrs: []netip.Addr{addrplan.NodeAddr(p, i)}}}
 			a.locked.Machines, a.existing = append(a.locked.Machines, n), append(a.existing, apiservers.Member{Node: n})

@@ -84,11 +84,11 @@ func growBehind(t *testing.T, balancer string, nodes int, objects ...runtime.Obj
 	g.client.PrependWatchReactor("nodes", func(ktesting.Action) (bool, watch.Interface, error) {
 		return true, nil, errors.New("ask again")
 	})
+	g.env = l.Env(t, l)
 	for _, n := range g.controlPlanes(t) {
 		g.join(n.Node)
 	}
 	l.Fake.Handle = g.handle
-	g.env = l.Env(t, l)
 	dynamicAPI := clustertest.Applying(t, "")
 	g.env.Clients = func([]byte) (kubernetes.Interface, dynamic.Interface, error) { return g.client, dynamicAPI, nil }
 	return g

@@ -125,7 +125,8 @@ func (c *fakeCluster) prepare(t *testing.T, manifest string, charts ...v1alpha1.
 // run prepares the cluster, which has one event for each of two objects, "web" and "other".
 func (c *fakeCluster) run(t *testing.T, spec v1alpha1.Prepare) error {
 	t.Helper()
-	job, err := NewJob(t.Context(), clustertest.Env(t, c), spec)
+	env := clustertest.Env(t, c)
+	job, err := NewJob(t.Context(), env, spec)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +145,7 @@ func (c *fakeCluster) run(t *testing.T, spec v1alpha1.Prepare) error {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	return job.Run(ctx, Target{
-		Nodes:  []cluster.Node{{Node: provider.Node{Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleControlPlane)}}}},
+		Nodes:  []cluster.Node{{Env: env, Node: provider.Node{Labels: map[string]string{nodespec.LabelRole: string(nodespec.RoleControlPlane)}}}},
 		Client: client, Dynamic: c.api, Kubeconfig: []byte("the kubeconfig"),
 	}, status.Discard)
 }

@@ -93,6 +93,8 @@
 // volumes/ID in the same directory. While a reset is unfinished, empty files in
 // /var/lib/kubelet/kluster-reset name the volumes that it has yet to restore.
 //
+// The optional "notReady" of the first line lists the conditions that were not met then. A reset does not wait for them.
+//
 // Each node stores its configuration files under config/ID/root. The file config/ID/index marks that copy as
 // complete. Without it, a reset does not restore those files. A runtime swap updates those files, and appends
 // "swapped ID RUNTIME OCI NEW-RUNTIME NEW-OCI" to config/ID/swaps.

@@ -33,7 +33,7 @@ func TestResetAfterASwap(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			member := apiservers.Member{Node: cluster.Node{Node: provider.Node{ID: "id", Name: "a"}}, NodeConf: nodespec.Node{Runtime: tt.runtime}}
-			running := &target{nodes: []apiservers.Member{member}}
+			running := &target{Cluster: &cluster.Cluster{}, nodes: []apiservers.Member{member}}
 			from := &source{Info: Info{ID: "ID", Nodes: []Node{{Name: "a", Runtime: "containerd", Machine: "id/runc"}}}}
 			seen := &observation{nodes: map[string]nodeState{"a": {config: tt.config}}}
 			err := errors.Join(running.fits(from), checkSwaps(running, from, seen, tt.pooled))

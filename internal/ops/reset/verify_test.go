@@ -12,8 +12,8 @@ import (
 	"github.com/kluster-project/kluster/internal/store/etcddb"
 )
 
-// outcome resets a cluster, and then shows the verifier the changes of each second until it decides.
-func outcome(t *testing.T, saved, changes objects, at func(second int) objects) string {
+// verified resets a cluster, and then shows the verifier the changes of each second until it decides.
+func verified(t *testing.T, saved, changes objects, at func(second int) objects) string {
 	t.Helper()
 	w := newWorld(t, saved, changes)
 	v := newVerifier(w.goal, w.extend(), time.Unix(0, 0))
@@ -60,7 +60,7 @@ func TestOnlyTheWorkOfRestartedPodsMayDiffer(t *testing.T) {
 		"an operator that corrects itself": {"", counter(1), func(s int) objects { return counter(max(3-s, 0)) }, "done after 4s"},
 	} {
 		saved := operator("hook", test.rule).with(bundle("")).with(counter(0))
-		if got := outcome(t, saved, test.changes, test.at); got != test.want {
+		if got := verified(t, saved, test.changes, test.at); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
@@ -101,7 +101,7 @@ func TestAResetWaitsForWhatWasReady(t *testing.T) {
 		{objects{"replicasets/ns/rs": replicas("observedGeneration: 1")}, "waits: ReplicaSet ns/rs: Available: 0/1"},
 		{objects{"leases/ns/l": manifest("Lease", "l", "", "spec: {holderIdentity: ''}")}, "done after 10s"},
 	} {
-		if got := outcome(t, saved, objects{"pods/ns/p": ""}, always(test.live)); !strings.HasPrefix(got, test.want) {
+		if got := verified(t, saved, objects{"pods/ns/p": ""}, always(test.live)); !strings.HasPrefix(got, test.want) {
 			t.Errorf("got %q, want %q", got, test.want)
 		}
 	}

@@ -121,7 +121,7 @@ func (m *migration) pod() *corev1.Pod {
 // outcome swaps to containerd 2, reboots the node, and describes what a user sees.
 func (m *migration) outcome(ctx context.Context) (string, error) {
 	opt := Options{Cluster: "c", Runtime: cri.Containerd, Timeout: time.Minute}
-	_, verdict, err := Run(ctx, m.Env, opt)
+	_, o, err := Run(ctx, m.Env, opt)
 	if err != nil {
 		return "", err
 	}
@@ -129,7 +129,7 @@ func (m *migration) outcome(ctx context.Context) (string, error) {
 
 	hasRecord, err := change.HasRecord(ctx, m.Env, "c")
 	return fmt.Sprintf("%s is %s, fails: %t; %s after a reboot; the checkpoint followed %d swaps; record: %t",
-		verdict.All[0].Name, verdict.All[0].Status, verdict.Fails(), m.version(), len(m.followed), hasRecord), err
+		o.Verdict.All[0].Name, o.Verdict.All[0].Status, o.Err("swapped", nil) != nil, m.version(), len(m.followed), hasRecord), err
 }
 
 func (m *migration) killAt(step string) {

@@ -43,11 +43,11 @@ func swapUnderAPod(t *testing.T, watch time.Duration, reportedStart func() time.
 		return others(ctx, n, cmd)
 	}
 
-	_, verdict, err := Run(t.Context(), s.Env, Options{Cluster: "c", Runtime: "cri-o", Timeout: time.Minute, Watch: watch})
+	_, o, err := Run(t.Context(), s.Env, Options{Cluster: "c", Runtime: "cri-o", Timeout: time.Minute, Watch: watch})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return verdict
+	return o.Verdict
 }
 
 func TestASwapWatchesForTheGivenTime(t *testing.T) {

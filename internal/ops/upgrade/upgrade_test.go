@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/netip"
+	"reflect"
 	goruntime "runtime"
 	"slices"
 	"strings"
@@ -194,7 +195,7 @@ users: [{name: a, user: {}}]
 func kubeletOf(version string) corev1.NodeStatus {
 	return corev1.NodeStatus{
 		NodeInfo:   corev1.NodeSystemInfo{KubeletVersion: version},
-		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastHeartbeatTime: metav1.Now()}},
+		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastHeartbeatTime: clustertest.Heartbeat()}},
 	}
 }
 
@@ -493,7 +494,7 @@ func TestOlderKubelets(t *testing.T) {
 			t.Errorf("before: %s", before)
 		}
 		done, err := a.upgrade(t, version)
-		if err != nil || len(done) != 4 || done[0].Upgraded != (version == to) || done[3] != (Upgraded{Node: "c-a-worker", From: older, To: version, Upgraded: true}) {
+		if err != nil || len(done) != 4 || done[0].Upgraded != (version == to) || !reflect.DeepEqual(done[3], Upgraded{Node: "c-a-worker", From: older, To: version, Upgraded: true}) {
 			t.Errorf("to %s: %+v, %v", version, done, err)
 		}
 		if diff := cmp.Diff(strings.ReplaceAll(upgraded, to, version), a.state(t)); diff != "" {

@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	ktesting "k8s.io/client-go/testing"
 
+	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -50,8 +51,8 @@ func runSwaps(t *testing.T, tests []swapCase) {
 				t.Errorf("got the warnings %+v, want %d", got.Warnings, tt.wantWarnings)
 			}
 			isUntested := tt.want != "" && !strings.Contains(tt.want, "working")
-			if want := isUntested || strings.Contains(tt.want, "broken"); got.Fails() != want {
-				t.Errorf("got Fails() = %t, want %t", got.Fails(), want)
+			if want := isUntested || strings.Contains(tt.want, "broken"); isUnproven(got) != want {
+				t.Errorf("got isUnproven() = %t, want %t", isUnproven(got), want)
 			}
 		})
 	}
@@ -279,10 +280,10 @@ func TestUntestedWorkloads(t *testing.T) {
 			after: func(f *fixture) { f.setPod("web", runningFor(0), withReadinessProbe) },
 			want:  "cron=not tested, idle=not tested, standby=not tested, web=working", wantWait: DefaultWatch,
 			wantText: []string{
-				"1 of 2 workloads are ready again; 1 not tested",
+				"1 of 3 workloads are ready again; 2 not tested",
 				"not tested (it was not ready before the change: 0/3 nodes are available: 3 Insufficient cpu): Deployment x/standby",
 				"nothing to test (it is scaled to zero): Deployment x/idle",
-				"nothing to test (it has not run on a changed node): CronJob x/cron",
+				"not tested (it has not run on a changed node): CronJob x/cron",
 			},
 		},
 	})
@@ -293,7 +294,6 @@ func TestIdleWorkloadsDoNotFailTheVerdict(t *testing.T) {
 		name string
 		add  func(*fixture)
 	}{
-		{name: "a CronJob between its runs", add: func(f *fixture) { f.finishRun(0) }},
 		{name: "no replicas", add: func(f *fixture) { f.deploy("idle", 0) }},
 		{name: "a finished Job", add: func(f *fixture) {
 			job := &batchv1.Job{ObjectMeta: named("smoke")}
@@ -311,8 +311,8 @@ func TestIdleWorkloadsDoNotFailTheVerdict(t *testing.T) {
 			got, _ := f.swap(func() {})
 
 			got.Strict = true
-			if text := textOf(got); got.Fails() || !strings.Contains(text, "nothing to test") {
-				t.Errorf("got Fails() = %t and %q, want false and a line that names the workload", got.Fails(), text)
+			if text := textOf(got); isUnproven(got) || !strings.Contains(text, "nothing to test") {
+				t.Errorf("got isUnproven() = %t and %q, want false and a line that names the workload", isUnproven(got), text)
 			}
 		})
 	}
@@ -328,7 +328,7 @@ func TestTheProgressLineNamesWhatIsStarting(t *testing.T) {
 		f.setPod("web", waiting("PodInitializing"))
 		printed := newNotes()
 
-		check.conclude(t.Context(), time.Second, printed)
+		(&waiter{Check: check, step: printed, isFinal: check.judge.isFinal}).conclude(t.Context(), time.Second)
 
 		if want := "2 left; Deployment x/web is still starting"; printed.detail != want {
 			t.Errorf("got the progress %q, want %q", printed.detail, want)
@@ -585,7 +585,7 @@ func TestAFailedMeasurementIsNoPass(t *testing.T) {
 
 			got.Strict = true
 			f.expect(got, "web=working", "not checked: Deployment x/web: "+tt.want, "no answer")
-			if !got.Fails() {
+			if !isUnproven(got) {
 				t.Error("got a pass, want a strict verdict to fail")
 			}
 		})
@@ -706,8 +706,8 @@ func TestOtherCommands(t *testing.T) {
 
 		got, _ := f.end(Begin(t.Context(), f.open(), f.options(false)))
 
-		if text := textOf(got); got.Fails() || strings.Count(text, "\n") != 1 || f.measurements > 0 {
-			t.Errorf("got Fails() = %t, %d measurements and %q; want false, none and one line", got.Fails(), f.measurements, text)
+		if text := textOf(got); isUnproven(got) || strings.Count(text, "\n") != 1 || f.measurements > 0 {
+			t.Errorf("got isUnproven() = %t, %d measurements and %q; want false, none and one line", isUnproven(got), f.measurements, text)
 		}
 	})
 	clustertest.InBubble(t, "the exit in a node's restart is not a cause", func(t *testing.T) {
@@ -721,7 +721,7 @@ func TestOtherCommands(t *testing.T) {
 
 		got, _ := f.end(check)
 
-		f.expect(got, "web=broken", "was not Ready for")
+		f.expect(got, "web=broken", "pod web is not ready")
 	})
 	clustertest.InBubble(t, "a timeout of the command gives the last look", func(t *testing.T) {
 		t.Helper()
@@ -731,7 +731,7 @@ func TestOtherCommands(t *testing.T) {
 		ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, &steps.TimeoutError{})
 		defer cancel()
 
-		got := check.Await(ctx, time.Hour)
+		got := check.Await(ctx, time.Hour, nil)
 
 		f.expect(got, "web=broken")
 	})
@@ -810,9 +810,9 @@ func TestStart(t *testing.T) {
 
 func TestRestore(t *testing.T) {
 	for _, tt := range []struct {
-		name              string
-		happen            func(*fixture)
-		wantErr, wantNote string
+		name   string
+		happen func(*fixture)
+		want   string
 	}{
 		{name: "a pod that needs minutes", happen: func(f *fixture) { f.startAfter(4*time.Minute, "web") }},
 		{
@@ -821,14 +821,14 @@ func TestRestore(t *testing.T) {
 				restartWeb(f)
 				f.after(4*time.Second, func() { f.setPod("web", crashed(time.Second)) })
 			},
-			wantErr: "Deployment x/web: container x/web/web is in CrashLoopBackOff",
+			want: "container x/web/web is in CrashLoopBackOff",
 		},
 		{
-			name:     "a pod that cannot be scheduled",
-			happen:   func(f *fixture) { f.setPod("web", corev1.ContainerStatus{}, unschedulable) },
-			wantNote: "Unschedulable",
+			name:   "a pod that cannot be scheduled",
+			happen: func(f *fixture) { f.setPod("web", corev1.ContainerStatus{}, unschedulable) },
+			want:   "Unschedulable",
 		},
-		{name: "a deleted pod", happen: func(f *fixture) { f.deletePod("web") }, wantNote: "has not replaced"},
+		{name: "a deleted pod", happen: func(f *fixture) { f.deletePod("web") }, want: "has not replaced"},
 	} {
 		clustertest.InBubble(t, tt.name, func(t *testing.T) {
 			t.Helper()
@@ -838,15 +838,11 @@ func TestRestore(t *testing.T) {
 			tt.happen(f)
 			ctx, cancel := context.WithTimeoutCause(t.Context(), 5*time.Minute, &steps.TimeoutError{})
 			defer cancel()
-			printed := newNotes()
 
-			err := AwaitRestored(ctx, f.open(), saved, printed)
+			verdict := AwaitRestored(ctx, f.open(), saved, status.Discard)
 
-			if (err != nil) != (tt.wantErr != "") || err != nil && !strings.Contains(err.Error(), tt.wantErr) {
-				t.Errorf("got the error %v, want %q", err, tt.wantErr)
-			}
-			if got := printed.text.String(); (got != "") != (tt.wantNote != "") || !strings.Contains(got, tt.wantNote) {
-				t.Errorf("got the notes %q, want %q", got, tt.wantNote)
+			if got := textOf(verdict); verdict.Ready != (tt.want == "") || !strings.Contains(got, tt.want) {
+				t.Errorf("got the verdict %q, want %q", got, tt.want)
 			}
 		})
 	}
@@ -896,7 +892,7 @@ func TestUnreadableWorkloads(t *testing.T) {
 
 		got, _ := f.end(Begin(t.Context(), f.open(), f.options(false)))
 
-		if !got.Fails() || !strings.Contains(got.Error, "listing workloads") || time.Since(began) > baselineTimeout {
+		if !isUnproven(got) || !strings.Contains(got.Error, "listing workloads") || time.Since(began) > baselineTimeout {
 			t.Errorf("got %+v after %s, want the API's error within %s", got, time.Since(began), baselineTimeout)
 		}
 	})
@@ -909,8 +905,38 @@ func TestUnreadableWorkloads(t *testing.T) {
 
 		got, _ := f.end(BeginAfter(t.Context(), f.open(), Options{}, nil))
 
-		if !got.Fails() || got.Error != "no kubeconfig" {
+		if !isUnproven(got) || got.Error != "no kubeconfig" {
 			t.Errorf("got %+v, want the client's error", got)
+		}
+	})
+}
+
+func TestACronJobThatHasNotRunIsNotTested(t *testing.T) {
+	clustertest.InBubble(t, "swap", func(t *testing.T) {
+		t.Helper()
+		f := newFixture(t)
+		f.finishRun(0)
+
+		got, _ := f.swap(func() { restartWeb(f) })
+
+		if text := textOf(got); !got.HasDoubts() || !strings.Contains(text, "not tested (it has not run on a changed node): CronJob") {
+			t.Errorf("got doubts: %t and %q, want an untested CronJob", got.HasDoubts(), text)
+		}
+	})
+}
+
+func TestADiscardedPodIsNotExpectedBack(t *testing.T) {
+	clustertest.InBubble(t, "remove", func(t *testing.T) {
+		t.Helper()
+		f := newFixture(t)
+		check := Begin(t.Context(), f.open(), f.options(false))
+
+		check.Discard(func(pod *corev1.Pod) bool { return pod.Name == "web" })
+		f.setPod("web", corev1.ContainerStatus{}, unschedulable)
+		got, waited := f.end(check)
+
+		if !got.Ready || waited > 0 || len(got.AlreadyBroken()) > 0 {
+			t.Errorf("got %q after %v, want a pass at once", textOf(got), waited)
 		}
 	})
 }

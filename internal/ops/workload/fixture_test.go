@@ -372,7 +372,7 @@ func (f *fixture) swap(happen func()) (*Verdict, time.Duration) {
 func (f *fixture) end(check *Check) (*Verdict, time.Duration) {
 	f.t.Helper()
 	began := time.Now()
-	verdict := check.Await(f.t.Context(), timeout)
+	verdict := check.Await(f.t.Context(), timeout, nil)
 	f.left = encode.JSON(check.Unconfirmed(verdict))
 	return verdict, time.Since(began).Truncate(time.Second)
 }
@@ -424,3 +424,6 @@ func (f *fixture) expectWait(got, want time.Duration) {
 		f.t.Errorf("waited %s on the fake clock, want %s", got, want)
 	}
 }
+
+// isUnproven reports whether a verdict has anything that package outcome can turn into status 3.
+func isUnproven(v *Verdict) bool { return !v.Ready || v.NothingTested || v.Strict && v.HasDoubts() }

@@ -48,11 +48,11 @@ func TestTheTextOfABigClusterIsShort(t *testing.T) {
 	}
 }
 
-func TestAFailedCheckFailsTheVerdict(t *testing.T) {
+func TestAFailedCheckIsReported(t *testing.T) {
 	v := &Verdict{Ready: true, Trial: true, Check: &UserCheck{Command: "make test", ExitCode: 2, Evidence: "./logs"}}
 	const want = "warning: the check failed with status 2: make test; logs were saved to ./logs\n"
-	if got := textOf(v); !v.Fails() || !strings.HasSuffix(got, want) {
-		t.Errorf("got Fails() = %t and %q, want true and the last line %q", v.Fails(), got, want)
+	if got := textOf(v); !strings.HasSuffix(got, want) {
+		t.Errorf("got %q, want the last line %q", got, want)
 	}
 }
 
@@ -81,8 +81,8 @@ func TestWarningsAndUntestedWorkloads(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			v := &tt.verdict
 			v.Ready = true
-			if got := textOf(v); v.Fails() != tt.wantFails || !strings.Contains(got, tt.wantText) {
-				t.Errorf("got Fails() = %t and %q, want %t and %q", v.Fails(), got, tt.wantFails, tt.wantText)
+			if got := textOf(v); isUnproven(v) != tt.wantFails || !strings.Contains(got, tt.wantText) {
+				t.Errorf("got isUnproven() = %t and %q, want %t and %q", isUnproven(v), got, tt.wantFails, tt.wantText)
 			}
 		})
 	}

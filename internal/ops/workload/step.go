@@ -22,16 +22,16 @@ var stepsAfter = map[string]string{
 	"Started":     "waits for its probes",
 }
 
-// step is what a pod is doing.
-type step struct {
+// startStep is what a pod is doing.
+type startStep struct {
 	text string
 	// events omits those of earlier steps, such as the scheduler's complaints during a drain.
 	events []corev1.Event
 }
 
-func stepOf(pod *corev1.Pod, events []corev1.Event) step {
+func stepOf(pod *corev1.Pod, events []corev1.Event) startStep {
 	if pod.Spec.NodeName == "" {
-		return step{text: "waits for the scheduler", events: events}
+		return startStep{text: "waits for the scheduler", events: events}
 	}
 
 	last := corev1.Event{Reason: "Scheduled"}
@@ -47,9 +47,12 @@ func stepOf(pod *corev1.Pod, events []corev1.Event) step {
 		return e.Reason != "FailedScheduling" && !inventory.EventTime(&e).Before(began)
 	})
 	if name := runningHook(pod, events); name != "" {
-		return step{text: "waits for the postStart hook of container " + name, events: current}
+		return startStep{text: "waits for the postStart hook of container " + name, events: current}
 	}
-	return step{text: stepsAfter[last.Reason], events: current}
+	if last.Reason == "Scheduled" && pod.Status.Phase != corev1.PodPending { // its events have expired
+		return startStep{text: "is not ready", events: current}
+	}
+	return startStep{text: stepsAfter[last.Reason], events: current}
 }
 
 // runningHook names a container that has started, but that the kubelet reports only once its hook has ended.

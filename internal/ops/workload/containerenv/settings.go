@@ -29,7 +29,7 @@ type Settings struct {
 	// markers holds the files by which a process can tell its runtime.
 	markers sets.Set[string]
 	hasMtab bool
-	// mountKinds describes each mount point, also those of the pod's volumes, as in "ext4, read-only, slave".
+	// mountKinds describes each mount point, also those of the pod's volumes, as in "ro, slave".
 	mountKinds map[string]string
 	// values holds all others, by names such as "sysctl net.core.somaxconn".
 	values map[string]string
@@ -172,32 +172,28 @@ func (s *Settings) addMount(line string, volumes []corev1.VolumeMount) {
 		dir := path.Clean(v.MountPath)
 		if cluster.Within(at, dir) || cluster.Within("/var"+at, dir) { // /var/run is often a symlink
 			if at == dir {
-				s.mountKinds[at] = mountKind(fields, strings.HasPrefix(options, "ro"))
+				s.mountKinds[at] = options[:2] + ", " + propagationOf(line)
 			}
 			return
 		}
 	}
-	s.mountKinds[at] = mountKind(fields, false) // mounts has the read-only ones
+	s.mountKinds[at] = propagationOf(line) // mounts says whether it is read-only
 	if strings.HasPrefix(options, "ro") {
 		at += readOnlySuffix
 	}
 	s.mounts.Insert(at)
 }
 
-// mountKind describes a line of mountinfo. Its optional fields say whether it receives the node's new mounts.
-func mountKind(fields []string, isReadOnly bool) string {
-	optional, rest, _ := strings.Cut(strings.Join(fields[5:], " "), " - ")
-	kind, _, _ := strings.Cut(rest, " ")
-	if isReadOnly {
-		kind += ", read-only"
-	}
+// propagationOf reads the optional fields of a line of mountinfo. They say whether it receives the node's new mounts.
+func propagationOf(line string) string {
+	optional, _, _ := strings.Cut(line, " - ")
 	switch {
 	case strings.Contains(optional, " shared:"):
-		return kind + ", shared"
+		return "shared"
 	case strings.Contains(optional, " master:"):
-		return kind + ", slave"
+		return "slave"
 	}
-	return kind + ", private"
+	return "private"
 }
 
 // lastElements shortens a path, whose start depends on the host.

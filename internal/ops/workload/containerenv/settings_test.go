@@ -1,6 +1,7 @@
 package containerenv
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -131,5 +132,17 @@ func TestAStandInDoesNotLoseVolumes(t *testing.T) {
 func TestExitedProcessIsNotAMeasurement(t *testing.T) {
 	if got, err := parse("/proc/sys/net/core/somaxconn:4096\n", nil); err == nil {
 		t.Errorf("got %+v, want an error", got)
+	}
+}
+
+func TestMountsOfVolumesAreCompared(t *testing.T) {
+	const volume = "/proc/7/mountinfo:5 1 0:1 / /var/run/secrets ro %s - ext4 /dev/sda1 rw\n"
+	const below = "/proc/7/mountinfo:6 5 0:3 / /var/run/secrets/%s rw - tmpfs tmpfs rw\n"
+	before := mustParse(t, onDocker+fmt.Sprintf(volume+below, "master:1", "old"))
+	after := mustParse(t, onDocker+fmt.Sprintf(volume+below, "", "new"))
+
+	want := []string{"the mount /var/run/secrets was (ro, slave), and is (ro, private)"}
+	if got := CompareMounts(before, after); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
