@@ -64,6 +64,9 @@ func (set typeSet) add(t types.Type) {
 			set.add(result.Type())
 		}
 	case *types.Named:
+		if list, isList := t.Underlying().(*types.Slice); isList {
+			set.add(list)
+		}
 		fields := jsonFields(t)
 		if len(fields) == 0 || set[qualified(t)] != nil || !strings.HasPrefix(t.Obj().Pkg().Path(), module) {
 			return

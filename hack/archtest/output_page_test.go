@@ -25,9 +25,10 @@ var update = flag.Bool("update", false, "write "+outputPage)
 // outputs says what each command prints with -o json. "[]" marks a list. A command is listed once more for each
 // flag that changes its result, and "*" stands for the commands that have no other row.
 var outputs = []struct{ commands, result string }{
-	{"create", "cluster.Summary"},
+	{"create", "create.Created"},
 	{"create --dry-run", configurationType},
-	{"list, get clusters, status", "[]cluster.Info"},
+	{"list, get clusters", "[]cluster.Info"},
+	{"status", "[]cli.clusterStatus"},
 	{"get nodes, node list", "[]cli.nodeStatus"},
 	{"get images", "[]nodeimages.Info"},
 	{"get versions", "[]cli.versionInfo"},
@@ -61,7 +62,8 @@ var outputs = []struct{ commands, result string }{
 	{"addon list", "[]addon.Info"},
 	{"port add, port list", "[]hostport.Info"},
 	{"registry create, registry list", "[]registryserver.Info"},
-	{"component add, component set, component reset, component list", "[]component.Replaced"},
+	{"component add, component set, component reset", "[]cli.changedComponent"},
+	{"component list", "[]component.Replaced"},
 	{"component debug", "component.Session"},
 	{"build node-image", "nodeimages.Info"},
 	{"bundle save, bundle load, bundle push", "cli.bundleResult"},

@@ -41,11 +41,16 @@ func guideSection(heading, name string) string {
 func guideSteps(name string) []step { return steps(guideSection("From containerd to CRI-O", name)) }
 
 // follow runs the steps, and checks that each prints the lines that the page shows. "..." matches any text.
+// A step that shows an error must exit with status 3.
 func (s shell) follow(ctx SpecContext, all ...step) {
 	GinkgoHelper()
 	for _, step := range all {
 		By(step.command)
-		output := s.must(ctx, step.command+" 2>&1")
+		command := step.command + " 2>&1"
+		if strings.Contains("\n"+step.output, "\nerror: ") {
+			command = "status=0; " + command + " || status=$?; test $status = 3"
+		}
+		output := s.must(ctx, command)
 		for line := range strings.Lines(step.output) {
 			Expect(output).To(MatchRegexp(strings.ReplaceAll(regexp.QuoteMeta(line), `\.\.\.`, ".*")))
 		}
@@ -68,3 +73,11 @@ var _ = Describe("docs/migration.md", func() {
 		sh.follow(ctx, guideSteps(name)...)
 	}, SpecTimeout(limit))
 })
+
+var _ = It("docs/ci.md rehearses a migration", func(ctx SpecContext) {
+	sh, name := newShell()
+	text := strings.ReplaceAll(section("ci.md", "Rehearse a runtime migration"), "rehearsal", name)
+	Expect(os.WriteFile(filepath.Join(sh.dir, "check.sh"), []byte(onlyBlock(text, "sh")), 0o644)).To(Succeed())
+	sh.follow(ctx, steps(text)...)
+	Expect(sh.must(ctx, "cat verdict.json")).To(ContainSubstring(`"passed": true`))
+}, SpecTimeout(limit))

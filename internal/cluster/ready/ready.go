@@ -50,7 +50,7 @@ type Condition struct {
 
 // Problem is a condition that is not met.
 type Problem struct {
-	// Kind is "machine", "api", "node", "kubelet", "logs", "leader", "dns", "services" or "workload".
+	// Kind is the condition that is not met.
 	Kind Kind `json:"condition"`
 	// Subject is the node, component or workload. It is empty if the problem concerns the whole cluster.
 	Subject string `json:"subject,omitempty"`
