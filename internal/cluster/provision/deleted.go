@@ -23,7 +23,7 @@ func (b *Batch) IsDeleted(ctx context.Context, symptom error) bool {
 	defer cancel()
 	var last []cluster.Node
 	for changed := time.Now(); ; {
-		nodes, err := b.Env.Select(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
+		nodes, err := b.Select(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
 		if err != nil {
 			return false
 		}

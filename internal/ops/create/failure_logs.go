@@ -29,7 +29,7 @@ const logDirsKept = 10
 func withLogs(ctx context.Context, b *provision.Batch, api *inventory.API, err error) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, logTimeout, fmt.Errorf("timed out after %s", logTimeout))
 	defer cancel()
-	nodes, lerr := b.Env.Select(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
+	nodes, lerr := b.Select(ctx, provider.Selector{nodespec.LabelCreation: b.ID})
 	if lerr != nil || len(nodes) == 0 {
 		return err
 	}

@@ -66,7 +66,7 @@ func isMemoryCheckOff(env *cluster.Env) bool {
 
 // memoryOfOthers estimates the memory of the other clusters' nodes that are running or paused.
 func memoryOfOthers(ctx context.Context, b *provision.Batch) (bytes int64, err error) {
-	nodes, err := b.Env.Select(ctx, provider.Selector{nodespec.LabelCluster: ""})
+	nodes, err := b.Select(ctx, provider.Selector{nodespec.LabelCluster: ""})
 	for _, n := range nodes {
 		if n.State == provider.StateRunning || n.State == provider.StatePaused {
 			bytes += roleMemory[nodespec.Role(n.Labels[nodespec.LabelRole])]

@@ -72,7 +72,7 @@ func createLoadBalancer(ctx context.Context, b *provision.Placed) error {
 	}
 	spec := apiservers.BalancerSpec(labels, b.Facts.NetworkOf(b.Cfg.Name), b.Image[b.Cfg.Nodes[0].Name], ports)
 	spec.Aliases = []string{cluster.APIHost(b.Cfg.Name)}
-	lb, err := b.Env.CreateNode(ctx, spec)
+	lb, err := b.CreateNode(ctx, spec)
 	if err != nil {
 		return err
 	}

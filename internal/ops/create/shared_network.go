@@ -52,7 +52,7 @@ func reserveSubnets(ctx context.Context, b *provision.Placed, site *site, reserv
 
 // subnetsOfOthers returns the subnets that other clusters use within the shared network.
 func subnetsOfOthers(ctx context.Context, b *provision.Batch) ([]netip.Prefix, error) {
-	nodes, err := b.Env.Select(ctx, provider.Selector{nodespec.LabelCluster: ""})
+	nodes, err := b.Select(ctx, provider.Selector{nodespec.LabelCluster: ""})
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func (p *blueprint) createNode(ctx context.Context, n clusterconfig.Node) (node 
 		if err != nil {
 			return err
 		}
-		if node, err = p.batch.Env.CreateNode(ctx, spec); err != nil {
+		if node, err = p.batch.CreateNode(ctx, spec); err != nil {
 			return err
 		}
 		if err := checkDevicePlugin(ctx, p.batch, node); err != nil {

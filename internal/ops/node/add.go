@@ -159,7 +159,7 @@ func (a *addition) controlPlanesAdded() bool { return a.add.Role == nodespec.Rol
 
 // removeNodes removes the nodes that this Add call created.
 func (a *addition) removeNodes(ctx context.Context) error {
-	nodes, err := a.batch.Env.Select(ctx, provider.Selector{nodespec.LabelCluster: a.batch.Cfg.Name, clusterlock.AddedLabel: a.change})
+	nodes, err := a.batch.Select(ctx, provider.Selector{nodespec.LabelCluster: a.batch.Cfg.Name, clusterlock.AddedLabel: a.change})
 	if err != nil {
 		return err
 	}

@@ -74,7 +74,7 @@ func (a *addition) createNodes(ctx context.Context) error {
 		if err != nil {
 			return cluster.Node{}, err
 		}
-		node, err := a.batch.Env.CreateNode(ctx, spec)
+		node, err := a.batch.CreateNode(ctx, spec)
 		if err != nil {
 			return cluster.Node{}, err
 		}

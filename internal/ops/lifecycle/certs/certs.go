@@ -222,7 +222,7 @@ func (r *renewal) restartControlPlanes(ctx context.Context) error {
 		if err := ready.Await(ctx, status.Discard, ready.APIServer(n.Node)); err != nil {
 			return err
 		}
-		ready.ReleaseLeases(ctx, r.Change.Cluster, n.Node, began, ready.Elected...)
+		ready.ReleaseLeases(ctx, r.Cluster, n.Node, began, ready.Elected...)
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func markerFiles() []string {
 }
 
 // parse reads lines of the form "FILE:LINE" from /proc, and the paths of markers below /proc/PID/root. It
-// leaves out the mounts below the pod's volumes, which come and go on the node.
+// leaves out the mounts below the pod's volumes, which the node adds and removes.
 func parse(out string, volumes []corev1.VolumeMount) (*Settings, error) {
 	s := &Settings{
 		mounts: sets.New[string](), declared: sets.New[string](), markers: sets.New[string](), values: map[string]string{},
