@@ -13,45 +13,34 @@ import (
 	"github.com/kluster-project/kluster/internal/store/registryserver"
 )
 
-// Runs describes the container and OCI runtimes available on a node.
-type Runs struct {
-	// Choice has the runtimes that the node uses, at the versions in its image.
-	Choice cri.Choice
-	// Held names all container runtimes in the node's image.
-	Held []string
-	// OCI names the OCI runtimes in the image.
-	OCI []string
-}
-
 // RunsOf returns the runtimes that a node would have if it were created from the image with
 // manifest m. It returns an error if the image lacks a runtime that the node requires.
-func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (Runs, error) {
-	r := Runs{Held: m.Runtimes, OCI: OCIOf(m)}
-	if !slices.Contains(r.Held, n.Runtime) {
-		return r, fmt.Errorf("the image has %s but not container runtime %s; to build an image with it, run: kluster build node-image --runtime %s",
-			strings.Join(r.Held, ", "), n.Runtime, n.RuntimeText())
+func RunsOf(n clusterconfig.Node, m nodespec.Manifest) (cri.Choice, error) {
+	if !slices.Contains(m.Runtimes, n.Runtime) {
+		return cri.Choice{}, fmt.Errorf("the image has %s but not container runtime %s; to build an image with it, run: kluster build node-image --runtime %s",
+			strings.Join(m.Runtimes, ", "), n.Runtime, n.RuntimeText())
 	}
 	choice, err := cri.Choose(n.Runtime, n.OCIRuntime, VersionsOf(m))
 	if err != nil {
-		return r, err
+		return choice, err
 	}
+	choice.Installed, choice.InstalledOCI = m.Runtimes, OCIOf(m)
 	oci := choice.OCI
-	if n.OCIRuntime != "" && !slices.Contains(r.OCI, oci.Name) {
-		return r, fmt.Errorf("the image has %s but not OCI runtime %s; to build an image with it, run: kluster build node-image --oci-runtime %s",
-			strings.Join(r.OCI, ", "), oci.Name, oci.Name)
+	if n.OCIRuntime != "" && !slices.Contains(choice.InstalledOCI, oci.Name) {
+		return choice, fmt.Errorf("the image has %s but not OCI runtime %s; to build an image with it, run: kluster build node-image --oci-runtime %s",
+			strings.Join(choice.InstalledOCI, ", "), oci.Name, oci.Name)
 	}
 	if other := Differing(m, n.Versions, n.Versions.Products()...); len(other) > 0 {
 		product := other[0]
 		has := cmp.Or(VersionsOf(m)[product], "of an unknown version")
 		build := "kluster build node-image --runtime " + n.RuntimeText() + " --oci-runtime " + cri.Text(oci.Name, n.Versions)
-		return r, fmt.Errorf("the image has %s %s, not %s; to build an image with it, run: %s",
+		return choice, fmt.Errorf("the image has %s %s, not %s; to build an image with it, run: %s",
 			product, has, n.Versions[product], build)
 	}
 	if err := choice.CheckKubelet(cmp.Or(n.KubernetesVersion, m.Kubernetes), ReleasesOf(m)); err != nil {
-		return r, err
+		return choice, err
 	}
-	r.Choice = choice
-	return r, choice.CheckOCI()
+	return choice, choice.CheckOCI()
 }
 
 // Suits is like RunsOf for an image that the user did not name. Such an image must also have the default
@@ -61,14 +50,11 @@ func Suits(n clusterconfig.Node, m nodespec.Manifest) error {
 	if err != nil {
 		return err
 	}
-	if other := Differing(m, n.Versions, slices.Concat(runs.Choice.Products, cri.OCIProducts())...); len(other) > 0 {
+	if other := Differing(m, n.Versions, slices.Concat(runs.Products, cri.OCIProducts())...); len(other) > 0 {
 		return fmt.Errorf("the image has %s %s, not the default version", other[0], m.ChosenVersions[other[0]])
 	}
 	return nil
 }
-
-// Classes returns the OCI runtimes that pods on the node can select by RuntimeClass.
-func (r Runs) Classes() []string { return r.Choice.Classes(r.OCI) }
 
 // OCIOf returns the names of the OCI runtimes in an image.
 func OCIOf(m nodespec.Manifest) []string {

@@ -35,14 +35,14 @@ func TestRunsOf(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		if diff := cmp.Diff(tc.classes, got.Classes()); diff != "" {
+		if diff := cmp.Diff(tc.classes, got.RuntimeClasses()); diff != "" {
 			t.Errorf("%+v: %s", tc.node, diff)
 		}
 	}
 	sandboxes := nodespec.Manifest{Runtimes: []string{"containerd", "cri-dockerd", "cri-o"}, Components: []nodespec.ComponentRecord{{Name: "runc"}, {Name: "runsc"}}}
 	for runtime, want := range map[string][]string{"containerd": {"runc", "runsc"}, "cri-dockerd": nil, "cri-o": {"runc"}} {
 		got, err := RunsOf(clusterconfig.Node{Runtime: runtime}, sandboxes)
-		if diff := cmp.Diff(want, got.Classes()); err != nil || diff != "" {
+		if diff := cmp.Diff(want, got.RuntimeClasses()); err != nil || diff != "" {
 			t.Errorf("%s: %v %s", runtime, err, diff)
 		}
 		if _, err := RunsOf(clusterconfig.Node{Runtime: runtime, OCIRuntime: "runsc"}, sandboxes); (err == nil) != slices.Contains(want, "runsc") {

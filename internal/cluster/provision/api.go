@@ -92,7 +92,7 @@ func (b *Rendered) labelNode(ctx context.Context, c *cluster.Cluster, n clusterc
 	for k, v := range b.Kubeadm[n.Name].Labels {
 		labels[k] = v
 	}
-	for _, name := range b.Runs[n.Name].Classes() {
+	for _, name := range b.Runs[n.Name].RuntimeClasses() {
 		labels[addonspec.OCILabel+name] = "true"
 	}
 	if n.Role == nodespec.RoleControlPlane && !n.KeepExcludeLB {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
@@ -31,13 +30,13 @@ func TestMetadataPatchRemovesNothing(t *testing.T) {
 
 func TestClassesOfSomeNode(t *testing.T) {
 	batch := New(nil, &clusterconfig.Cluster{Nodes: []clusterconfig.Node{{Name: "a"}, {Name: "b"}}})
-	b := Imaged{Batch: batch, Runs: map[string]nodeimages.Runs{}}
+	b := Imaged{Batch: batch, Runs: map[string]cri.Choice{}}
 	docker, err := cri.Get("cri-dockerd")
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.Runs["a"] = nodeimages.Runs{Choice: cri.Choice{Runtime: docker}, OCI: []string{"runc", "crun"}}
-	b.Runs["b"] = nodeimages.Runs{Choice: cri.Choice{Runtime: docker}, OCI: []string{"runc"}}
+	b.Runs["a"] = cri.Choice{Runtime: docker, InstalledOCI: []string{"runc", "crun"}}
+	b.Runs["b"] = cri.Choice{Runtime: docker, InstalledOCI: []string{"runc"}}
 	if got := b.Classes(); len(got) != 0 {
 		t.Errorf("classes that no node can run: %v", got)
 	}
@@ -45,7 +44,7 @@ func TestClassesOfSomeNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.Runs["b"] = nodeimages.Runs{Choice: cri.Choice{Runtime: crio}, OCI: []string{"runc"}}
+	b.Runs["b"] = cri.Choice{Runtime: crio, InstalledOCI: []string{"runc"}}
 	if diff := cmp.Diff([]string{"runc"}, b.Classes()); diff != "" {
 		t.Error(diff)
 	}

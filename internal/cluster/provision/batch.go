@@ -8,7 +8,6 @@ import (
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/devices"
-	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
@@ -32,7 +31,7 @@ type Batch struct {
 type Imaged struct {
 	*Batch
 	Image  map[string]string            // node name to image
-	Runs   map[string]nodeimages.Runs   // node name to its container and OCI runtimes
+	Runs   map[string]cri.Choice        // node name to its container and OCI runtimes
 	Layers map[string]map[string]string // image -> directory -> diff ID of the layer that holds it
 }
 
@@ -59,7 +58,7 @@ func New(env *cluster.Env, cfg *clusterconfig.Cluster) *Batch {
 
 // NewImaged starts the stage after b.
 func NewImaged(b *Batch) *Imaged {
-	return &Imaged{Batch: b, Image: map[string]string{}, Runs: map[string]nodeimages.Runs{}, Layers: map[string]map[string]string{}}
+	return &Imaged{Batch: b, Image: map[string]string{}, Runs: map[string]cri.Choice{}, Layers: map[string]map[string]string{}}
 }
 
 // NewPlaced starts the stage after b.
@@ -76,6 +75,6 @@ func (b *Batch) Note(text string) { b.Notes = append(b.Notes, text) }
 // Classes returns the OCI runtimes that pods can select by RuntimeClass on at least one node.
 func (b *Imaged) Classes() []string {
 	return slices.DeleteFunc(cri.OCINames(), func(name string) bool {
-		return !slices.ContainsFunc(b.Cfg.Nodes, func(n clusterconfig.Node) bool { return slices.Contains(b.Runs[n.Name].Classes(), name) })
+		return !slices.ContainsFunc(b.Cfg.Nodes, func(n clusterconfig.Node) bool { return slices.Contains(b.Runs[n.Name].RuntimeClasses(), name) })
 	})
 }

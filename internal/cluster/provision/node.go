@@ -97,7 +97,7 @@ func (b *Rendered) NodeSpec(ctx context.Context, n clusterconfig.Node, env map[s
 		Name: n.Name, Image: b.Image[n.Name], Labels: labels,
 		Network: b.Facts.NetworkOf(b.Cfg.Name), Addrs: b.Addrs[n.Name],
 		Hosts:  map[string]netip.Addr{cluster.APIHost(b.Cfg.Name): loopback},
-		System: true, Privileged: own.Privileged, Volumes: ownVolumes(n, b.Runs[n.Name].Held), Tmpfs: []string{"/run", "/tmp"},
+		System: true, Privileged: own.Privileged, Volumes: ownVolumes(n, b.Runs[n.Name].Installed), Tmpfs: []string{"/run", "/tmp"},
 		LayerMounts: b.layerMounts(b.Image[n.Name]), Devices: b.Devices[n.Name].Paths, Mounts: slices.Clone(b.Devices[n.Name].Mounts),
 		Restart: true, CPUs: n.CPUs, Memory: n.Memory, Env: env, Ephemeral: own.Ephemeral,
 	}

@@ -47,6 +47,18 @@ func (c *Change) isSwapPermanent(ctx context.Context, n cluster.Node, change *No
 	return hasRuntimes && hasVersions && !isSwitching, nil
 }
 
+// SoftwareOf returns the stored form of a node's runtimes.
+func SoftwareOf(c cri.Choice) Software {
+	return Software{Runtime: c.Name, OCIRuntime: c.OCI.Name, IsOCIChosen: c.IsOCIChosen, Versions: c.Shown}
+}
+
+// Choice is the inverse of SoftwareOf.
+func (s Software) Choice() cri.Choice {
+	c, _ := cri.Choose(s.Runtime, s.OCIRuntime, s.Versions) // they were valid when they were stored
+	c.IsOCIChosen, c.Shown = s.IsOCIChosen, s.Versions
+	return c
+}
+
 func (s Software) runtimes() agentapi.Runtimes { return agentapi.RuntimesOf(s.Runtime, s.OCIRuntime) }
 
 // finishSwap updates the checkpoints unless the killed command has, because that cannot be repeated.

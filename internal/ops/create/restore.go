@@ -131,7 +131,7 @@ func oldPlace(from *snapshotfmt.Snapshot) relocate.Place {
 func newPlace(b *provision.Rendered) relocate.Place {
 	p := relocate.Place{Subnets: b.Facts.Subnets, APIHost: cluster.APIHost(b.Cfg.Name), CA: b.CA.CACertificate(), Pool: balancerAddrs(b.Placed)}
 	for _, n := range b.Cfg.Nodes {
-		node := relocate.Node{Node: snapshotfmt.Node{Name: n.Name, Role: n.Role, Addrs: b.Addrs[n.Name]}, Classes: b.Runs[n.Name].Classes()}
+		node := relocate.Node{Node: snapshotfmt.Node{Name: n.Name, Role: n.Role, Addrs: b.Addrs[n.Name]}, Classes: b.Runs[n.Name].RuntimeClasses()}
 		node.Taints = xslices.Map(n.Taints, func(t clusterconfig.Taint) string { return t.Key })
 		p.Nodes = append(p.Nodes, node)
 	}

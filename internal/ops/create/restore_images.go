@@ -184,7 +184,7 @@ func loadImages(ctx context.Context, b *provision.Imaged, from *snapshotfmt.Snap
 		nodes[n.Runtime] = append(nodes[n.Runtime], b.Nodes[n.Name])
 	}
 	for _, targets := range nodes {
-		runtime := b.Runs[targets[0].Name].Choice.Runtime
+		runtime := b.Runs[targets[0].Name].Runtime
 		all, err := savedImages(ctx, from, runtime, step)
 		if err != nil {
 			return err

@@ -29,7 +29,7 @@ func noteRuntimes(b *provision.Imaged) {
 		}
 	}
 	for _, n := range b.Cfg.Nodes {
-		limitations := b.Runs[n.Name].Choice.Features().Limitations
+		limitations := b.Runs[n.Name].Features().Limitations
 		note := "limitations of " + n.RuntimeText() + ": " + strings.Join(limitations, "; ")
 		if len(limitations) > 0 && !slices.Contains(b.Notes, note) {
 			b.Note(note)
@@ -43,7 +43,7 @@ func noteRuntimes(b *provision.Imaged) {
 func noteIgnoredPatches(b *provision.Imaged, config cri.Patchable) {
 	var others []string
 	for _, n := range b.Cfg.Nodes {
-		runtime := b.Runs[n.Name].Choice
+		runtime := b.Runs[n.Name]
 		isPatched := config.IsPatched(b.Cfg.WithRuntimePatches(nodespec.Node{}, n))
 		if isPatched && runtime.Patchable.Field != config.Field && !slices.Contains(others, runtime.Name) {
 			others = append(others, runtime.Name)

@@ -83,7 +83,7 @@ func (s *swap) checkCustomBinaries(context.Context) error {
 	}
 	err = fmt.Errorf("image %q contains custom binaries (%s), which would be lost by switching to %s",
 		s.node.Image, strings.Join(own, ", "), s.to.Name)
-	runtimes := strings.Join(append(slices.Clone(s.image.Runtimes), s.to.runtimeText()), ",")
+	runtimes := strings.Join(append(slices.Clone(s.image.Runtimes), s.to.RuntimeText()), ",")
 	hint := failure.Hint("rebuild the image with --runtime %s, and create a cluster from it", runtimes)
 	return &cluster.InputError{Err: failure.With(err, hint)}
 }

@@ -83,7 +83,7 @@ func findDonors(ctx context.Context, env *cluster.Env, swaps []*swap) (donors, e
 		step.End(err)
 		if err != nil {
 			found.close()
-			return nil, fmt.Errorf("getting %s for %s: %w; nothing was changed", s.to.runtimeText(), s.node.Name, err)
+			return nil, fmt.Errorf("getting %s for %s: %w; nothing was changed", s.to.RuntimeText(), s.node.Name, err)
 		}
 		found[donorOf(s)] = parts
 	}

@@ -43,13 +43,14 @@ func List(ctx context.Context, env *cluster.Env, name string) ([]NodeRuntime, er
 		if err != nil {
 			return nil, err
 		}
-		var reply agentapi.Reply
-		if n.RunsContainers() { // without an answer, the list shows what the node is configured with
-			reply, _ = agentclient.Try(ctx, n, agentapi.StepDefaultOCI.With(nodeConf.Runtime))
+		current, _ := cri.Choose(nodeConf.Runtime, nodeConf.OCIRuntime, nil) // the node has booted with them
+		if n.RunsContainers() {                                              // without an answer, the list shows what the node is configured with
+			reply, _ := agentclient.Try(ctx, n, agentapi.StepDefaultOCI.With(nodeConf.Runtime))
+			current.ReportedOCI = reply.DefaultOCI
 		}
 		one := NodeRuntime{
 			Cluster: nodeConf.Cluster, Node: n.Name, Runtime: nodeConf.Runtime, Image: n.Image,
-			OCIRuntime: actualOCI(nodeConf.OCIRuntime, reply.DefaultOCI),
+			OCIRuntime: current.ActualOCI(),
 			Runtimes:   []string{nodeConf.Runtime}, OCIRuntimes: []string{},
 		}
 		if manifest, err := imageparts.Manifest(ctx, n); err == nil {

@@ -180,7 +180,7 @@ func (s *swap) blame(verdict *workload.Verdict, f failedPull, subjects []subject
 		ready := xslices.Filter(pods, func(other subject) bool { return readiness.PodReady(other.pod) })
 		markBroken(verdict, workload.Broken{
 			Ref: ref, ReadyPods: len(ready), WantedPods: len(pods), Line: f.message,
-			Cause: fmt.Sprintf("%s cannot pull its image from %s, so a new node could not run it", s.to.runtimeText(), registryOf(f.name)),
+			Cause: fmt.Sprintf("%s cannot pull its image from %s, so a new node could not run it", s.to.RuntimeText(), registryOf(f.name)),
 		})
 	}
 }

@@ -46,7 +46,7 @@ type removals struct {
 
 // entersContainerd2 reports whether a swap goes from containerd 1 to a later version, such as the default.
 func (s *swap) entersContainerd2() bool {
-	isVersion1 := func(c choice) bool { return semver.Major(c.Versions[cri.Containerd]) == "v1" }
+	isVersion1 := func(c cri.Choice) bool { return semver.Major(c.Versions[cri.Containerd]) == "v1" }
 	keepsContainerd := s.from.Name == cri.Containerd && !s.changesRuntime()
 	return keepsContainerd && isVersion1(s.from) && !isVersion1(s.to)
 }

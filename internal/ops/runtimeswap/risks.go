@@ -42,7 +42,7 @@ const (
 // move is a pod that goes from one runtime to another.
 type move struct {
 	pod      *corev1.Pod
-	from, to choice
+	from, to cri.Choice
 	images   map[string]agentapi.Image
 	// removed is empty unless the pod goes from containerd 1 to 2.
 	removed removals
@@ -66,7 +66,7 @@ var riskRules = []struct {
 }
 
 // risksOn returns the risks of the workloads on a node that had the runtime from.
-func (v *survey) risksOn(s *swap, from choice) []Risk {
+func (v *survey) risksOn(s *swap, from cri.Choice) []Risk {
 	var risks []Risk
 	for _, subject := range v.subjects {
 		if !subject.isOn(s.node.Name) {
@@ -165,7 +165,7 @@ func declaredVolumeRisks(m move) []string {
 			}
 			if !slices.ContainsFunc(c.VolumeMounts, covers) {
 				reasons = append(reasons, fmt.Sprintf(
-					"has a read-only root and no volume at %s, a VOLUME of its image that %s does not mount", dir, m.to.runtimeText()))
+					"has a read-only root and no volume at %s, a VOLUME of its image that %s does not mount", dir, m.to.RuntimeText()))
 			}
 		}
 	}
@@ -186,7 +186,7 @@ func lowPortRisks(m move) []string {
 		port, isLow := xslices.Find(c.Ports, func(p corev1.ContainerPort) bool { return p.ContainerPort < 1024 })
 		if isLow && !m.mayBindLowPorts(c, podContext.RunAsUser) {
 			reasons = append(reasons, fmt.Sprintf(
-				"declares port %d, which needs root and NET_BIND_SERVICE with %s", port.ContainerPort, m.to.runtimeText()))
+				"declares port %d, which needs root and NET_BIND_SERVICE with %s", port.ContainerPort, m.to.RuntimeText()))
 		}
 	}
 	return reasons
@@ -216,14 +216,14 @@ func featureRisks(m move) []string {
 	var reasons []string
 	for _, v := range m.pod.Spec.Volumes {
 		if v.Image != nil && !m.to.Features().ImageVolumes {
-			reasons = append(reasons, fmt.Sprintf("has the image volume %q, which %s does not support", v.Name, m.to.runtimeText()))
+			reasons = append(reasons, fmt.Sprintf("has the image volume %q, which %s does not support", v.Name, m.to.RuntimeText()))
 		}
 	}
 	if class := m.pod.Spec.RuntimeClassName; class != nil && m.changesRuntime() && !offersClass(m.to.Runtime, *class) {
-		reasons = append(reasons, fmt.Sprintf("uses the RuntimeClass %q, which %s does not support", *class, m.to.runtimeText()))
+		reasons = append(reasons, fmt.Sprintf("uses the RuntimeClass %q, which %s does not support", *class, m.to.RuntimeText()))
 	}
 	if hostUsers := m.pod.Spec.HostUsers; hostUsers != nil && !*hostUsers && !m.to.Features().UserNamespaces {
-		reasons = append(reasons, fmt.Sprintf("uses a user namespace, which %s does not support", m.to.runtimeText()))
+		reasons = append(reasons, fmt.Sprintf("uses a user namespace, which %s does not support", m.to.RuntimeText()))
 	}
 	if metav1.GetControllerOf(m.pod) == nil && drain.Evicts(m.pod) {
 		reasons = append(reasons, "has no controller, so the swap deletes it and requires --force")
@@ -243,7 +243,7 @@ func digestRisks(m move) []string {
 	var reasons []string
 	for _, c := range containersOf(m.pod) {
 		if strings.Contains(c.Image, "@") {
-			reasons = append(reasons, fmt.Sprintf("names %s by digest, so %s must pull it", c.Image, m.to.runtimeText()))
+			reasons = append(reasons, fmt.Sprintf("names %s by digest, so %s must pull it", c.Image, m.to.RuntimeText()))
 		}
 	}
 	return reasons

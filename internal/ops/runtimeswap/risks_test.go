@@ -32,13 +32,13 @@ func specOf(t *testing.T, text string) corev1.PodSpec {
 	return spec
 }
 
-func choiceOf(t *testing.T, runtime, oci string) choice {
+func choiceOf(t *testing.T, runtime, oci string) cri.Choice {
 	t.Helper()
 	parsed, err := cri.Parse(runtime, oci)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return choice{Choice: parsed}
+	return parsed
 }
 
 func TestRiskRules(t *testing.T) {

@@ -20,7 +20,7 @@ type LostSetting struct {
 	Keys []string `json:"keys,omitempty"`
 }
 
-func lostSettings(settings []agentapi.Setting, from, to choice) []LostSetting {
+func lostSettings(settings []agentapi.Setting, from, to cri.Choice) []LostSetting {
 	var lost []LostSetting
 	for _, setting := range settings {
 		if !stillApplies(setting, from, to) {
@@ -30,7 +30,7 @@ func lostSettings(settings []agentapi.Setting, from, to choice) []LostSetting {
 	return lost
 }
 
-func stillApplies(setting agentapi.Setting, from, to choice) bool {
+func stillApplies(setting agentapi.Setting, from, to cri.Choice) bool {
 	if setting.Source == from.Patchable.Field {
 		return setting.Source == to.Patchable.Field
 	}
@@ -53,7 +53,7 @@ func checkSettings(ctx context.Context, env *cluster.Env, swaps []*swap) {
 }
 
 // lostDefaults describes what containers got from one runtime, and do not get from another.
-func lostDefaults(before, after choice) []string {
+func lostDefaults(before, after cri.Choice) []string {
 	from, to := before.Features(), after.Features()
 	capabilities := xslices.Filter(from.Capabilities, func(c string) bool { return !slices.Contains(to.Capabilities, c) })
 	changes := []struct {

@@ -6,6 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 )
 
 func TestStillApplies(t *testing.T) {
@@ -17,7 +18,7 @@ func TestStillApplies(t *testing.T) {
 	tests := []struct {
 		name     string
 		setting  agentapi.Setting
-		from, to choice
+		from, to cri.Choice
 		want     bool
 	}{
 		{"daemon.json", added("/etc/docker/daemon.json"), docker, containerd, false},

@@ -11,12 +11,13 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // act runs a "kluster-node runtime" subcommand in the node.
-func (s *swap) act(ctx context.Context, name string, c choice) error {
-	return s.node.Run(ctx, nodespec.RuntimeCommand(name, c.Name, c.OCI.Name, c.isOCIChosen)...)
+func (s *swap) act(ctx context.Context, name string, c cri.Choice) error {
+	return s.node.Run(ctx, nodespec.RuntimeCommand(name, c.Name, c.OCI.Name, c.IsOCIChosen)...)
 }
 
 func (s *swap) stopKubelet(ctx context.Context) error {
@@ -60,8 +61,8 @@ func (s *swap) readOCI(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.to.reportedOCI = reply.DefaultOCI
-	if actual := actualOCI(s.to.OCI.Name, reply.DefaultOCI); s.target.setsOCI && actual != s.to.OCI.Name {
+	s.to.ReportedOCI = reply.DefaultOCI
+	if actual := s.to.ActualOCI(); s.target.IsOCIChosen && actual != s.to.OCI.Name {
 		err := fmt.Errorf("%s runs containers with %s instead of %s", s.to.Name, actual, s.to.OCI.Name)
 		return failure.With(err, failure.Hint("check the handler %q in %s", s.to.OCI.Name, s.to.Patchable.File))
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/outcome"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -77,8 +78,8 @@ type swap struct {
 	target    target
 	replaced  []string          // the products whose binaries change
 	binaries  *nodeimages.Parts // their new binaries
-	from      choice
-	to        choice
+	from      cri.Choice
+	to        cri.Choice
 	image     nodespec.Manifest  // the contents of the node's image
 	installed nodespec.Manifest  // the node's current contents
 	classes   []string           // the installed OCI runtimes
@@ -114,7 +115,7 @@ func (s *swap) turn() change.Turn[*swap] {
 		return change.Turn[*swap]{Drain: s.drain, Skip: name + " already uses " + s.to.String()}
 	}
 
-	s.entry = &change.NodeChange{From: s.from.software(), To: s.to.software()}
+	s.entry = &change.NodeChange{From: change.SoftwareOf(s.from), To: change.SoftwareOf(s.to)}
 	return change.Turn[*swap]{
 		Drain: s.drain, Change: s.entry, State: s, Title: "Switching " + name + " to " + s.to.String(),
 		Steps: []steps.Step[*swap]{
@@ -200,7 +201,7 @@ func (r *run) results(o outcome.Outcome) []Swapped {
 		earlier, isRecovered := xslices.Find(r.recovered, r.swaps[i].isDoneBy)
 		if isRecovered {
 			result.Swapped = true
-			result.From = describe(earlier.From)
+			result.From = earlier.From.Choice().String()
 		}
 		results = append(results, result)
 	}

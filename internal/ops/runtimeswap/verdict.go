@@ -76,7 +76,7 @@ func (r *run) findRecoveredRisks() {
 			continue
 		}
 		if from, err := cri.Choose(earlier.From.Runtime, earlier.From.OCIRuntime, s.from.Versions.With(earlier.From.Versions)); err == nil {
-			s.risks = r.survey.risksOn(s, choice{Choice: from})
+			s.risks = r.survey.risksOn(s, from)
 		}
 	}
 }
@@ -211,9 +211,10 @@ func (r *run) undoCommands(changes []*change.NodeChange) []string {
 		if slices.ContainsFunc(changes[:i], func(other *change.NodeChange) bool { return other.Name == n.Name }) {
 			continue
 		}
-		line := "kluster runtime swap --cluster " + r.opt.Cluster + " --to " + runtimeText(n.From)
-		if ociText(n.From) != ociText(n.To) {
-			line += " --oci-runtime " + ociText(n.From)
+		from := n.From.Choice()
+		line := "kluster runtime swap --cluster " + r.opt.Cluster + " --to " + from.RuntimeText()
+		if from.OCIText() != n.To.Choice().OCIText() {
+			line += " --oci-runtime " + from.OCIText()
 		}
 		nodes[line] = append(nodes[line], n.Name)
 	}

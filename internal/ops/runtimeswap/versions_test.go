@@ -79,7 +79,7 @@ func TestWhatASwapReplaces(t *testing.T) {
 			}
 			s := &swap{target: to, installed: tt.installed}
 
-			current := choiceOf(t, cri.Containerd, "").Choice
+			current := choiceOf(t, cri.Containerd, "")
 			current.Versions = nodeimages.VersionsOf(s.installed)
 			s.setChoices(current)
 
@@ -156,7 +156,7 @@ func TestOnlyExpiredGatesNeedTheCurrentAgent(t *testing.T) {
 			t.Fatal(err)
 		}
 		s := &swap{target: to, installed: nodespec.Manifest{Kubernetes: kubernetes, KeepsEdits: true}}
-		s.setChoices(choiceOf(t, cri.Containerd, "").Choice)
+		s.setChoices(choiceOf(t, cri.Containerd, ""))
 
 		if got := s.needsAgent(); got != want {
 			t.Errorf("%s: got %t, want %t", kubernetes, got, want)

@@ -76,7 +76,7 @@ func registryWarnings(swapped []*swap) []string {
 
 	return xslices.Map(all, func(lost LostRegistry) string {
 		names := xslices.Map(xslices.Distinct(users[lost.Registry]), workload.Ref.String)
-		return fmt.Sprintf("warning: %s on %s cannot pull from %s, the registry of %s: %s", swapped[0].to.runtimeText(),
+		return fmt.Sprintf("warning: %s on %s cannot pull from %s, the registry of %s: %s", swapped[0].to.RuntimeText(),
 			strings.Join(nodes[lost.Registry], ", "), lost.Registry, strings.Join(names, ", "), lost.Error)
 	})
 }

@@ -9,12 +9,23 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 )
 
-// Choice is a container runtime and an OCI runtime, at certain versions. Only a Choice has features,
-// because they depend on the versions. Public and stored types keep the names as text.
+// Choice describes a node's runtimes: a container runtime and an OCI runtime, at certain versions. Only a Choice
+// has features, because they depend on the versions. Public and stored types keep the names as text.
 type Choice struct {
 	Runtime
 	OCI      OCI
 	Versions Versions
+	// IsOCIChosen is true if the user has named the OCI runtime. Otherwise the runtime's files may select it.
+	IsOCIChosen bool
+
+	// The remaining fields are empty until kluster has looked at a node or its image.
+
+	// Installed names all container runtimes of the node, and InstalledOCI all its OCI runtimes.
+	Installed, InstalledOCI []string
+	// ReportedOCI is the default OCI runtime according to the running container runtime.
+	ReportedOCI string
+	// Shown has the versions that messages name.
+	Shown Versions
 }
 
 // Parse reads a container runtime and an OCI runtime with optional versions, such as "containerd@1.7" or
@@ -34,7 +45,7 @@ func Parse(runtimeText, ociText string) (Choice, error) {
 		return Choice{}, withSuggestion(err, ociText, OCINames())
 	}
 	ociVersions, err := parseVersions(ociText, oci.Products())
-	return Choice{runtime, oci, versions.With(ociVersions)}, err
+	return Choice{Runtime: runtime, OCI: oci, Versions: versions.With(ociVersions), IsOCIChosen: ociText != ""}, err
 }
 
 // Choose is like Parse, for stored names whose versions are known.
@@ -43,6 +54,25 @@ func Choose(runtime, oci string, versions Versions) (Choice, error) {
 	c.Versions = versions
 	return c, err
 }
+
+func (c Choice) String() string { return c.RuntimeText() + " with " + c.OCIText() }
+
+// RuntimeText returns the container runtime as the flag --runtime takes it.
+func (c Choice) RuntimeText() string { return Text(c.Name, c.Shown) }
+
+// OCIText returns the OCI runtime in use as the flag --oci-runtime takes it.
+func (c Choice) OCIText() string { return Text(c.ActualOCI(), c.Shown) }
+
+// ActualOCI names the OCI runtime in use. A sandbox is never the default, so it is not reported.
+func (c Choice) ActualOCI() string {
+	if c.OCI.Sandbox != nil || c.ReportedOCI == "" {
+		return c.OCI.Name
+	}
+	return c.ReportedOCI
+}
+
+// RuntimeClasses returns the installed OCI runtimes that pods can select.
+func (c Choice) RuntimeClasses() []string { return c.Classes(c.InstalledOCI) }
 
 // Features returns what pods can use.
 func (c Choice) Features() Features {

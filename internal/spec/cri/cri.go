@@ -224,7 +224,7 @@ func Reported(version string) (Choice, bool) {
 	if i < 0 {
 		return Choice{}, false
 	}
-	return Choice{table[i], runc, Versions{name: FindVersion(version)}}, true
+	return Choice{Runtime: table[i], OCI: runc, Versions: Versions{name: FindVersion(version)}}, true
 }
 
 // Names returns the names of the runtimes that current Kubernetes versions support, the default

@@ -14,7 +14,6 @@ import (
 	"sync"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/kubernetes"
@@ -148,10 +147,8 @@ func (r *Real) Unready(ctx context.Context) (map[string]string, error) {
 	}
 	for _, n := range list.Items {
 		delete(unready, n.Name)
-		for _, c := range n.Status.Conditions {
-			if c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue {
-				unready[n.Name] = c.Message
-			}
+		if !readiness.NodeSaysReady(&n) {
+			unready[n.Name] = readiness.NodeCondition(&n).Message
 		}
 	}
 	return unready, nil
