@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -53,7 +54,7 @@ func (c *Change) settle(ctx context.Context) (outcome.Outcome, error) {
 		since = time.Now()
 	}
 	if err := c.Refresh(ctx); err != nil {
-		return outcome.Outcome{}, err
+		return outcome.Outcome{}, cmp.Or(context.Cause(ctx), err)
 	}
 	o := outcome.Outcome{AlreadyBroken: slices.Concat(c.excluded, ready.DownMachines(c.Cluster))}
 	if c.Workloads == nil && c.Kind.Nodes != changespec.Adds {

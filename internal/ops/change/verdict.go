@@ -153,7 +153,9 @@ func (c *Change) judge(ctx context.Context, result error) (outcome.Outcome, erro
 		return outcome.Outcome{}, result
 	}
 
-	steps.Announce(ctx, "verdict")
+	if c.Kind.Verdict == changespec.GivesVerdict {
+		steps.Announce(ctx, "verdict")
+	}
 	o, err := c.settle(ctx)
 	verdict := o.Verdict
 	if err != nil || verdict == nil {

@@ -101,7 +101,15 @@ func Add(ctx context.Context, env *cluster.Env, opt AddOptions) (*Added, error) 
 	}
 	a := &addition{batch: provision.New(env, &clusterconfig.Cluster{Name: opt.Cluster}), add: opt, change: rand.Text()}
 	how := change.Options{Kind: changespec.Add, Cluster: opt.Cluster, Timeout: opt.Wait, Prepare: a.prepare}
-	o, err := change.Run(ctx, env, how, a.run)
+	isAdded := false
+	o, err := change.Run(ctx, env, how, func(ctx context.Context, c *change.Change) error {
+		err := a.run(ctx, c)
+		isAdded = err == nil
+		return err
+	})
+	if err != nil && isAdded {
+		return nil, fmt.Errorf("the new nodes are kept, but the wait for the cluster has ended early: %w", err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -238,7 +238,7 @@ func TestRemovalRollsBack(t *testing.T) {
 	}
 }
 
-// A removal cannot be rolled back once the etcd member has been removed.
+// A removal cannot be rolled back once the etcd member has been removed. Only its verdict is left out.
 func TestRemovalContinuesAfterEtcdMemberIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		names := removalSteps()
@@ -250,7 +250,7 @@ func TestRemovalContinuesAfterEtcdMemberIsRemoved(t *testing.T) {
 					cancel(failure.ErrInterrupted)
 				}
 			}), RemoveOptions{Nodes: []string{"c-control-plane-2"}})
-			if state := g.state(t); err != nil || strings.Contains(state, "plane-2") {
+			if state := g.state(t); !errors.Is(err, failure.ErrInterrupted) || strings.Contains(state, "plane-2") {
 				t.Errorf("interrupted at %s: %v\n%s", step, err, state)
 			}
 		}
