@@ -97,9 +97,7 @@ func (e *checker) isOverdue(pod corev1.Pod) bool {
 // hasJustReturned reports whether a node became Ready within the last podStartTimeout.
 func (e *checker) hasJustReturned(name string) bool {
 	node, _ := xslices.Find(e.nodes, func(n corev1.Node) bool { return n.Name == name })
-	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue && time.Since(c.LastTransitionTime.Time) <= podStartTimeout
-	})
+	return readiness.NodeSaysReady(&node) && time.Since(readiness.NodeCondition(&node).LastTransitionTime.Time) <= podStartTimeout
 }
 
 func (e *checker) notReadyPods(unready []corev1.Pod, all int) []Problem {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/imagestream"
 )
 
@@ -51,7 +52,7 @@ func (e *checker) inNodes(ctx context.Context) []Problem {
 	found := make([][]Problem, len(e.nodes))
 	var group sync.WaitGroup
 	for i, n := range e.nodes {
-		if notReady(n) == "" {
+		if readiness.NodeSaysReady(&n) {
 			group.Go(func() { found[i] = e.inspect(ctx, n.Name) })
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
-	"github.com/kluster-project/kluster/internal/evidence/inventory"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 const controlPlaneTaint = "node-role.kubernetes.io/control-plane"
@@ -41,9 +41,9 @@ func NonBlockingTaints(nodes []corev1.Node) []string {
 func (e *checker) ready(context.Context) []Problem {
 	var names, why []string
 	for _, n := range e.nodes {
-		if reason := notReady(n); reason != "" && !n.Spec.Unschedulable {
+		if !readiness.NodeSaysReady(&n) && !n.Spec.Unschedulable {
 			names = append(names, n.Name)
-			why = append(why, n.Name+": "+reason)
+			why = append(why, n.Name+": "+readiness.NodeReason(&n))
 		}
 	}
 	if len(names) == 0 {
@@ -53,15 +53,6 @@ func (e *checker) ready(context.Context) []Problem {
 		e.startupLevel(), fmt.Sprintf("%d of %d nodes are not Ready", len(names), len(e.nodes)), strings.Join(why, "; "),
 		"inspect the node: kubectl describe node " + names[0],
 	}}
-}
-
-// notReady returns the reason why a node is not Ready, or "" if it is Ready.
-func notReady(n corev1.Node) string {
-	status, why := inventory.Ready(&n)
-	if status == corev1.ConditionTrue {
-		return ""
-	}
-	return why
 }
 
 // CountSchedulable returns the number of nodes that can run a pod that has no tolerations.
@@ -93,7 +84,7 @@ func whyUnschedulable(n corev1.Node) string {
 	switch {
 	case n.Spec.Unschedulable:
 		return "is cordoned"
-	case notReady(n) != "":
+	case !readiness.NodeSaysReady(&n):
 		return "is not Ready"
 	}
 	if i := slices.IndexFunc(n.Spec.Taints, repelsPods); i >= 0 {
@@ -119,7 +110,7 @@ func (e *checker) taints(context.Context) []Problem {
 	}
 	var problems []Problem
 	for _, n := range e.nodes {
-		if n.Spec.Unschedulable || notReady(n) != "" {
+		if n.Spec.Unschedulable || !readiness.NodeSaysReady(&n) {
 			continue
 		}
 		for _, taint := range n.Spec.Taints {

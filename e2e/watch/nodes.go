@@ -14,7 +14,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/wait"
-	"github.com/kluster-project/kluster/internal/evidence/inventory"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 )
 
 // nodeTracker tracks each node from the time that it is first Ready. It ignores nodes without a
@@ -110,8 +110,7 @@ func (w *nodeTracker) change(e watch.Event, now time.Time) bool {
 }
 
 func (w *nodeTracker) update(n *corev1.Node, now time.Time) {
-	status, why := inventory.Ready(n)
-	ready := status == corev1.ConditionTrue
+	ready := readiness.NodeSaysReady(n)
 	s := w.nodes[n.Name]
 	switch {
 	case s == nil && ready && n.Status.NodeInfo.KubeletVersion != "":
@@ -121,8 +120,8 @@ func (w *nodeTracker) update(n *corev1.Node, now time.Time) {
 		w.over(n.Name, s, now, true)
 		*s = nodeState{}
 	case !ready && s.since.IsZero():
-		*s = nodeState{since: now, why: why}
-		if status == corev1.ConditionUnknown { // the node may have died up to a minute ago
+		*s = nodeState{since: now, why: readiness.NodeReason(n)}
+		if readiness.NodeCondition(n).Status == corev1.ConditionUnknown { // the node may have died up to a minute ago
 			s.why += w.heartbeat(n.Name)
 		}
 	}

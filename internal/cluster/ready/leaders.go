@@ -65,11 +65,16 @@ func checkLeader(ctx context.Context, c *cluster.Cluster, e election, since time
 	if err != nil {
 		return fmt.Errorf("%s has no leader: %w", e.component, err)
 	}
-	ahead := provider.ClockAhead(ctx, c.Provider)
-	if !readiness.IsHeld(lease, time.Now().Add(ahead)) || !readiness.RenewedSince(lease, since.Add(ahead)) {
+	if !hasLeader(ctx, c, lease, since) {
 		return fmt.Errorf("%s has no leader: nothing renews the Lease %s/%s", e.component, e.Namespace, e.Name)
 	}
 	return nil
+}
+
+// hasLeader reports whether a Lease has a holder that has renewed it after since, which is on the host's clock.
+func hasLeader(ctx context.Context, c *cluster.Cluster, lease *coordinationv1.Lease, since time.Time) bool {
+	ahead := provider.ClockAhead(ctx, c.Provider)
+	return readiness.IsHeld(lease, time.Now().Add(ahead)) && readiness.RenewedSince(lease, since.Add(ahead))
 }
 
 // ReleaseLeases lets others take over at once from the components that kluster has stopped on a node. They

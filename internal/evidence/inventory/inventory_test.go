@@ -104,26 +104,6 @@ func TestObjects(t *testing.T) {
 	}
 }
 
-func TestReady(t *testing.T) {
-	for _, test := range []struct {
-		conditions []corev1.NodeCondition
-		status     corev1.ConditionStatus
-		why        string
-	}{
-		{nil, "", "no status yet"},
-		{[]corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionFalse}}, corev1.ConditionFalse, "no reason reported"},
-		{
-			[]corev1.NodeCondition{{Type: corev1.NodeDiskPressure}, {Type: corev1.NodeReady, Status: corev1.ConditionUnknown, Reason: "A", Message: "b"}},
-			corev1.ConditionUnknown, "A b",
-		},
-	} {
-		status, why := Ready(&corev1.Node{Status: corev1.NodeStatus{Conditions: test.conditions}})
-		if status != test.status || why != test.why {
-			t.Errorf("%v: %q, %q", test.conditions, status, why)
-		}
-	}
-}
-
 func TestEventTable(t *testing.T) {
 	at := metav1.NewTime(time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC))
 	event := func(name, reason string, last metav1.Time, count int32) corev1.Event {

@@ -35,16 +35,6 @@ func ConditionTable(nodes []corev1.Node) []byte {
 	return []byte(b.String())
 }
 
-// Ready returns the status and reason of a node's Ready condition.
-func Ready(n *corev1.Node) (status corev1.ConditionStatus, why string) {
-	for _, c := range n.Status.Conditions {
-		if c.Type == corev1.NodeReady {
-			return c.Status, cmp.Or(strings.TrimSpace(c.Reason+" "+c.Message), "no reason reported")
-		}
-	}
-	return "", "no status yet"
-}
-
 // EventTable formats events one per line, in chronological order.
 func EventTable(events []corev1.Event) []byte {
 	slices.SortStableFunc(events, func(a, b corev1.Event) int {

@@ -2,6 +2,7 @@ package readiness
 
 import (
 	"cmp"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -18,6 +19,12 @@ func NodeCondition(node *corev1.Node) corev1.NodeCondition {
 
 // NodeSaysReady reports whether a node's Ready condition is true. It ignores the node's taints.
 func NodeSaysReady(node *corev1.Node) bool { return NodeCondition(node).Status == corev1.ConditionTrue }
+
+// NodeReason returns the reason and message of a node's Ready condition.
+func NodeReason(node *corev1.Node) string {
+	condition := NodeCondition(node)
+	return cmp.Or(strings.TrimSpace(condition.Reason+" "+condition.Message), "no reason reported")
+}
 
 // NodeNotReady returns the reason why a node cannot accept pods yet, or "" if it can. Even a Ready node
 // cannot accept pods until the controller manager removes its not-ready taint.

@@ -31,3 +31,15 @@ func TestNotReady(t *testing.T) {
 		})
 	}
 }
+
+func TestNodeReason(t *testing.T) {
+	for want, conditions := range map[string][]corev1.NodeCondition{
+		"no status yet":      nil,
+		"no reason reported": {{Type: corev1.NodeReady, Status: corev1.ConditionFalse}},
+		"A b":                {{Type: corev1.NodeDiskPressure}, {Type: corev1.NodeReady, Reason: "A", Message: "b"}},
+	} {
+		if got := NodeReason(&corev1.Node{Status: corev1.NodeStatus{Conditions: conditions}}); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -14,10 +14,10 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/client-go/kubernetes"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -82,7 +82,7 @@ func (l *operation) freezeBetweenRenewals(ctx context.Context) ([]coordinationv1
 		if err != nil {
 			return nil, err
 		}
-		elections, err := electionsAt(ctx, l.cluster.Client, at)
+		elections, err := ready.HeldLeases(ctx, l.cluster.Cluster, at)
 		isRenewing := func(lease coordinationv1.Lease) bool { return readiness.RenewedSince(&lease, at.Add(-renewalTime)) }
 		if err != nil || attempt == maxFreezes || !slices.ContainsFunc(elections, isRenewing) {
 			return elections, err
@@ -135,17 +135,6 @@ func thawResumed(ctx context.Context, n *machine) {
 	}
 }
 
-// electionsAt returns the Leases of the leaders that had not expired at the given time.
-func electionsAt(ctx context.Context, client kubernetes.Interface, at time.Time) ([]coordinationv1.Lease, error) {
-	list, err := client.CoordinationV1().Leases(metav1.NamespaceAll).List(ctx, metav1.ListOptions{LabelSelector: "!apiserver.kubernetes.io/identity"})
-	if err != nil {
-		return nil, fmt.Errorf("listing Leases: %w", err)
-	}
-	return xslices.Filter(list.Items, func(lease coordinationv1.Lease) bool {
-		return lease.Namespace != corev1.NamespaceNodeLease && readiness.IsHeld(&lease, at)
-	}), nil
-}
-
 // renewLease adds a whole second, because client-go compares whole seconds.
 func (l *operation) renewLease(ctx context.Context, lease coordinationv1.Lease) error {
 	patch := fmt.Appendf(nil, `{"spec": {"renewTime": %q}}`, lease.Spec.RenewTime.Add(time.Second).UTC().Format(metav1.RFC3339Micro))
@@ -156,11 +145,11 @@ func (l *operation) renewLease(ctx context.Context, lease coordinationv1.Lease) 
 // renewHeartbeat changes the Node rather than its Lease. If the node controller wakes up before its
 // cache, its attempt to mark the Node as not ready then fails with a conflict.
 func (l *operation) renewHeartbeat(ctx context.Context, node corev1.Node) error {
-	ready := readiness.NodeCondition(&node)
-	if ready.Status == "" {
+	condition := readiness.NodeCondition(&node)
+	if condition.Status == "" {
 		return nil
 	}
-	patch := fmt.Appendf(nil, `{"status": {"conditions": [{"type": "Ready", "lastHeartbeatTime": %q}]}}`, ready.LastHeartbeatTime.Add(time.Second).UTC().Format(time.RFC3339))
+	patch := fmt.Appendf(nil, `{"status": {"conditions": [{"type": "Ready", "lastHeartbeatTime": %q}]}}`, condition.LastHeartbeatTime.Add(time.Second).UTC().Format(time.RFC3339))
 	_, err := l.cluster.Client.CoreV1().Nodes().PatchStatus(ctx, node.Name, patch)
 	return err
 }

@@ -2,15 +2,12 @@ package lifecycle
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
-	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/ops/change"
-	"github.com/kluster-project/kluster/provider"
 )
 
 // This file waits for a resumed cluster. At first its objects look as healthy as before the pause,
@@ -21,8 +18,6 @@ const (
 	noticeTime = time.Second
 	// monitorPeriod is how often the node controller checks the heartbeats.
 	monitorPeriod = 5 * time.Second
-	// maxElectionTime limits the wait for a Lease, which may have a long duration and no successor.
-	maxElectionTime = 30 * time.Second
 )
 
 func wasResumed(n *machine) bool { return isNode(n) && n.resumed }
@@ -55,24 +50,7 @@ func (l *operation) waitRecovered(ctx context.Context, step status.Step) error {
 
 	resumed := xslices.Filter(l.batch, func(n *machine) bool { return wasResumed(n) && !n.leaving })
 	first, _ := xslices.Find(l.batch, wasResumed)
-	conditions := append(xslices.Map(resumed, l.nodeCondition), ready.Condition{
-		Kind: ready.KindLeader, Check: func(ctx context.Context) error { return l.checkElections(ctx, first.since) },
-	})
+	leaders := ready.ResumedLeaders(l.cluster.Cluster, frozenAt(l.batch), first.since)
+	conditions := append(xslices.Map(resumed, l.nodeCondition), leaders)
 	return ready.Await(ctx, step, ready.Steady(ready.KindLeader, steady, conditions...))
-}
-
-// checkElections fails until each leader, also of the user's controllers, has renewed its Lease. If another
-// replica has taken over, it waits for the Lease's duration, because the old leader exits only then.
-func (l *operation) checkElections(ctx context.Context, resumed time.Time) error {
-	elections, err := electionsAt(ctx, l.cluster.Client, frozenAt(l.batch))
-	onNodes := provider.NodeTime(ctx, l.env.Provider, resumed)
-	for _, lease := range elections {
-		duration := readiness.LeaseDuration(&lease)
-		takenOver := lease.Spec.AcquireTime != nil && lease.Spec.AcquireTime.After(onNodes)
-		mayChange := duration > 0 && time.Since(resumed) < min(duration+monitorPeriod, maxElectionTime)
-		if mayChange && (takenOver || !readiness.RenewedSince(&lease, onNodes)) {
-			return fmt.Errorf("the Lease %s/%s has no steady leader yet", lease.Namespace, lease.Name)
-		}
-	}
-	return err
 }

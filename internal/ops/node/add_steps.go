@@ -124,7 +124,11 @@ func (a *addition) files(n clusterconfig.Node) ([]nodespec.File, error) {
 // nodeConf returns a new node's configuration, based on that of an existing control plane.
 func (a *addition) nodeConf(n clusterconfig.Node) nodespec.Node {
 	conf := a.source.NodeConf
-	conf.Name, conf.Role, conf.Runtime, conf.OCIRuntime, conf.Addrs = n.Name, n.Role, n.Runtime, n.OCIRuntime, a.placed.Addrs[n.Name]
+	conf.Name = n.Name
+	conf.Role = n.Role
+	conf.Addrs = a.placed.Addrs[n.Name]
+	conf.Runtime = n.Runtime
+	conf.OCIRuntime = n.OCIRuntime
 	conf.IsOCIChosen = n.IsOCIChosen
 	conf.APIServers = apiservers.AddrsOf(apiservers.Backends(a.existing))
 	if n.Role == nodespec.RoleControlPlane {

@@ -19,6 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/evidence/inventory"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/ownership"
+	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -237,10 +238,8 @@ func (s *State) readSilentNodes(ctx context.Context, client kubernetes.Interface
 
 	s.silent = map[string]time.Time{}
 	for _, n := range list.Items {
-		for _, c := range n.Status.Conditions {
-			if c.Type == corev1.NodeReady && c.Status == corev1.ConditionUnknown {
-				s.silent[n.Name] = c.LastTransitionTime.Time
-			}
+		if c := readiness.NodeCondition(&n); c.Status == corev1.ConditionUnknown {
+			s.silent[n.Name] = c.LastTransitionTime.Time
 		}
 	}
 	return nil
