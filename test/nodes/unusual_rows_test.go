@@ -22,8 +22,9 @@ type unusualCluster struct {
 	before, after string
 	// stopped is a node that is stopped before each command.
 	stopped string
-	// named is what the output must mention if the status is 3, or if it is 0 and something was already broken.
-	named string
+	// named is what the output must mention if the status is not 0. If isBroken, each verdict must mention it too.
+	named    string
+	isBroken bool
 	// statuses has the exit statuses other than 0, by column.
 	statuses map[string]int
 }
@@ -60,7 +61,7 @@ var unusualClusters = []unusualCluster{
 		kubectl -n kube-system delete deployment coredns --cascade=foreground`},
 	{name: "no kube-proxy", config: "networking: {kubeProxyMode: none}"},
 	{
-		name: "no pod network", config: "networking: {cni: none}", statuses: map[string]int{"upgrade": 4},
+		name: "no pod network", config: "networking: {cni: none}", named: "not Ready", statuses: map[string]int{"upgrade": 4},
 		adapt: func(pod *corev1.PodSpec) {
 			pod.HostNetwork = true
 			pod.Tolerations = append(pod.Tolerations, corev1.Toleration{Key: corev1.TaintNodeNotReady, Operator: corev1.TolerationOpExists})
@@ -81,14 +82,18 @@ var unusualClusters = []unusualCluster{
 	{name: "a full quota", once: "kubectl create quota full --hard=pods=2"},
 	{
 		name: "all nodes cordoned", named: "unschedulable", statuses: podsCannotReturn,
-		before: "kubectl cordon -l kubernetes.io/os", after: "kubectl uncordon -l kubernetes.io/os",
+		before: "kubectl cordon -l kubernetes.io/os",
+		// The workers come first, so that the user's pods return to one.
+		after: `kubectl uncordon -l '!node-role.kubernetes.io/control-plane'
+			kubectl uncordon -l kubernetes.io/os`,
 	},
 	{
 		name: "a stopped control plane", args: []string{"--control-planes", "3"}, stopped: "control-plane-3",
+		named: "control-plane-3", isBroken: true,
 		statuses: map[string]int{"certs renew": 4, "component set": 4, "reset": 4, "runtime swap": 4, "upgrade": 4},
 	},
 	{
-		name: "a workload that was already broken", named: "default/broken",
+		name: "a workload that was already broken", named: "default/broken", isBroken: true,
 		once: "kubectl create deployment broken --image=registry.invalid/missing:v1",
 	},
 }

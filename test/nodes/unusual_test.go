@@ -119,7 +119,7 @@ func (u unusualCluster) check(ctx SpecContext, m *made, c column) {
 	AddReportEntry(c.name, r.Took.String())
 	want := u.statuses[c.name]
 	Expect(r.Code).To(Equal(want), r.String())
-	if want == 3 || len(u.statuses) == 0 && c.givesVerdict {
+	if want != 0 || u.isBroken && c.givesVerdict {
 		Expect(r.Stderr).To(ContainSubstring(u.named))
 	}
 	Expect(m.usersSettings(ctx)).To(Equal(before), r.String())
