@@ -32,5 +32,19 @@ var _ = It("start says that a node lacks an image that no other node has any lon
 	for _, node := range []string{up, "control-plane-3"} {
 		c.MustExec(ctx, node, "crictl", "rmi", imageRef)
 	}
-	Expect(repair(ctx, c).Stderr).To(MatchRegexp(down + " lacks images.*no running node has " + imageRef))
+	Expect(repair(ctx, c).Stderr).To(MatchRegexp(down + " lacks images that no node has any longer.*" + imageRef))
+}, NodeTimeout(harness.CreateTimeout))
+
+var _ = It("A node gets a missed image once its only holder starts", func(ctx SpecContext) {
+	c := harness.Lease(ctx, 3)
+	c.Must(ctx, "node", "stop", down, "--cluster", c.Name)
+	c.Must(ctx, "load", "--cluster", c.Name, archiveOf(ctx, "held"))
+	c.MustExec(ctx, up, "crictl", "rmi", imageRef)
+	c.Must(ctx, "node", "stop", "control-plane-3", "--force", "--cluster", c.Name)
+
+	Expect(c.Must(ctx, "node", "start", down, "--cluster", c.Name).Stderr).To(ContainSubstring("lacks " + imageRef))
+	c.Must(ctx, "node", "start", "control-plane-3", "--cluster", c.Name)
+
+	pod := harness.Pod("held", c.Name+"-"+down, harness.Command(imageRef))
+	Expect(c.FinishPod(ctx, c.Namespace(ctx), pod)).To(Equal("held"))
 }, NodeTimeout(harness.CreateTimeout))

@@ -95,10 +95,11 @@ func (l *operation) pause(ctx context.Context) error {
 	})
 }
 
-// catchUp gives the nodes the images that were loaded while they were down. The nodes start even if that fails.
+// catchUp gives the nodes the images that were loaded while they were down. It covers all running nodes, because
+// one that has just started may be the only source. The nodes start even if that fails.
 func (l *operation) catchUp(ctx context.Context) error {
-	started := xslices.Filter(l.batch, func(n *machine) bool { return isNode(n) && isUp(n) && !n.leaving })
-	l.notDone = errors.Join(l.notDone, clusterimages.CatchUp(ctx, nodesOf(started), nodesOf(l.machines)))
+	running := xslices.Filter(l.machines, func(n *machine) bool { return isNode(n) && isUp(n) && !n.leaving })
+	l.notDone = clusterimages.CatchUp(ctx, nodesOf(running), nodesOf(l.machines))
 	return context.Cause(ctx)
 }
 

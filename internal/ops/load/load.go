@@ -109,6 +109,9 @@ func Send(ctx context.Context, env *cluster.Env, targets []cluster.Node, src ima
 	if err := RecordLoaded(ctx, up, namesIn(src)); err != nil {
 		return err
 	}
+	if err := ForgetMissed(ctx, up, namesIn(src)); err != nil {
+		return err
+	}
 	return recordMissed(ctx, env, down, src)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
@@ -59,21 +60,38 @@ func recordMissed(ctx context.Context, env *cluster.Env, nodes []cluster.Node, s
 	return errors.Join(errs...)
 }
 
-// Missed describes the loads that happened while a node was down.
-type Missed struct {
-	// Names are the tags and digests of their images.
-	Names []string
-
-	files []string
+// Missed returns the tags and digests of the images that were loaded while a node was down.
+func Missed(ctx context.Context, n cluster.Node) ([]string, error) {
+	names, _, err := readRecords(ctx, n, missedDir)
+	return names, err
 }
 
-// ReadMissed returns the loads that a node has missed. There are none if Names is empty.
-func ReadMissed(ctx context.Context, n cluster.Node) (Missed, error) {
-	names, files, err := readRecords(ctx, n, missedDir)
-	return Missed{Names: names, files: files}, err
+// ForgetMissed removes the names of images that running nodes have now from their records.
+func ForgetMissed(ctx context.Context, nodes []cluster.Node, names []string) error {
+	return xslices.Parallel(ctx, nodes, func(ctx context.Context, n cluster.Node) error {
+		if err := forgetMissed(ctx, n, names); err != nil {
+			return fmt.Errorf("updating the missed loads of %s: %w", n.Name, err)
+		}
+		return nil
+	})
 }
 
-// Forget removes the records from a running node.
-func (m Missed) Forget(ctx context.Context, n cluster.Node) error {
-	return n.Run(ctx, append([]string{"rm", "-f"}, m.files...)...)
+func forgetMissed(ctx context.Context, n cluster.Node, names []string) error {
+	missed, files, err := readRecords(ctx, n, missedDir)
+	if err != nil {
+		return err
+	}
+	left := slices.DeleteFunc(slices.Clone(missed), func(name string) bool { return slices.Contains(names, name) })
+	if len(left) == len(missed) {
+		return nil
+	}
+
+	if len(left) > 0 { // written first, so that a kill loses nothing
+		file := recordOf(missedDir, left)
+		if err := n.PutFiles(ctx, file); err != nil {
+			return err
+		}
+		files = slices.DeleteFunc(files, func(path string) bool { return path == file.Path })
+	}
+	return n.Run(ctx, append([]string{"rm", "-f"}, files...)...)
 }
