@@ -46,7 +46,7 @@ func (j *job) tryPlugins(ctx context.Context) error {
 		Containers: []corev1.Container{{Name: "pause", Image: j.NodeConf.PauseImage}},
 	}}, metav1.CreateOptions{})
 	if err != nil {
-		return fmt.Errorf("creating a test pod: %w", err)
+		return j.skipTrial(ctx, "pod", err)
 	}
 	defer deleteProbe(ctx, pods.Delete, pod.Name)
 
@@ -73,7 +73,7 @@ func (j *job) tryProxy(ctx context.Context) error {
 		Ports: []corev1.ServicePort{{Port: nodespec.APIServerPort}},
 	}}, metav1.CreateOptions{})
 	if err != nil {
-		return fmt.Errorf("creating a test Service: %w", err)
+		return j.skipTrial(ctx, "Service", err)
 	}
 	defer deleteProbe(ctx, services.Delete, service.Name)
 
@@ -85,6 +85,14 @@ func (j *job) tryProxy(ctx context.Context) error {
 		return fmt.Errorf("it does not forward to a new Service: %w", err)
 	}
 	return nil
+}
+
+// skipTrial keeps a build although the API has refused the test object, as a webhook or a quota may.
+func (j *job) skipTrial(ctx context.Context, kind string, refusal error) error {
+	if ctx.Err() == nil {
+		j.env.Reporter.Note("the new build on %s is not tried with a test %s, which the API has refused: %v", j.Name, kind, refusal)
+	}
+	return context.Cause(ctx)
 }
 
 func deleteProbe(ctx context.Context, remove func(context.Context, string, metav1.DeleteOptions) error, name string) {
