@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -13,6 +15,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/traffic"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 )
 
 const (
@@ -69,6 +72,24 @@ func Services(c *cluster.Cluster) Condition {
 	return Condition{Kind: KindServices, Limit: SettleTime, Check: check}
 }
 
+// Admission is met unless the API would refuse kube-proxy's pod for a new node, as a webhook or a quota may.
+func Admission(c *cluster.Cluster) Condition {
+	return Condition{Kind: KindAdmission, Check: func(ctx context.Context) error {
+		set, err := c.Client.AppsV1().DaemonSets(metav1.NamespaceSystem).Get(ctx, "kube-proxy", metav1.GetOptions{})
+		if err != nil {
+			return apicall.Ignore(err, apierrors.IsNotFound)
+		}
+
+		pod := &corev1.Pod{ObjectMeta: set.Spec.Template.ObjectMeta, Spec: set.Spec.Template.Spec}
+		pod.GenerateName = set.Name + "-"
+		_, err = c.Client.CoreV1().Pods(set.Namespace).Create(ctx, pod, metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
+		if err != nil {
+			return fmt.Errorf("the API refuses new kube-proxy pods: %w", err)
+		}
+		return nil
+	}}
+}
+
 // Survey returns the conditions that are not met before a change. If all conditions of a kind fail, it returns
 // them as one problem of the whole cluster, which then also covers the nodes that start later.
 func Survey(ctx context.Context, conditions ...Condition) Problems {
@@ -94,7 +115,7 @@ func Survey(ctx context.Context, conditions ...Condition) Problems {
 func WaitExcept(ctx context.Context, step status.Step, before Problems, conditions ...Condition) (caused, remaining Problems) {
 	var expected, excused []Condition
 	for _, c := range conditions {
-		if before.includes(c) && c.Kind != KindAPI {
+		if before.excuses(c) {
 			excused = append(excused, c)
 		} else {
 			expected = append(expected, c)
@@ -108,4 +129,16 @@ func WaitExcept(ctx context.Context, step status.Step, before Problems, conditio
 	once, cancel := context.WithTimeout(context.WithoutCancel(ctx), surveyTime)
 	defer cancel()
 	return caused, Check(once, excused...)
+}
+
+// excuses reports whether a change cannot be expected to meet a condition, given the problems before it.
+func (all Problems) excuses(c Condition) bool {
+	switch c.Kind {
+	case KindAPI:
+		return false
+	case KindServices: // a new node needs its kube-proxy
+		return all.includes(c) || all.Has(KindAdmission, "")
+	default:
+		return all.includes(c)
+	}
 }

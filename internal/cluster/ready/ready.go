@@ -26,15 +26,16 @@ type Kind string
 
 // The values of Kind.
 const (
-	KindMachine  Kind = "machine"
-	KindAPI      Kind = "api"
-	KindNode     Kind = "node"
-	KindKubelet  Kind = "kubelet"
-	KindLogs     Kind = "logs"
-	KindLeader   Kind = "leader"
-	KindDNS      Kind = "dns"
-	KindServices Kind = "services"
-	KindWorkload Kind = "workload"
+	KindMachine   Kind = "machine"
+	KindAPI       Kind = "api"
+	KindNode      Kind = "node"
+	KindKubelet   Kind = "kubelet"
+	KindLogs      Kind = "logs"
+	KindLeader    Kind = "leader"
+	KindDNS       Kind = "dns"
+	KindServices  Kind = "services"
+	KindWorkload  Kind = "workload"
+	KindAdmission Kind = "admission"
 )
 
 // Condition is something that is true of a ready cluster.

@@ -39,7 +39,11 @@ func (c *Change) Exclude(node string, why error) {
 
 func (c *Change) conditions(since time.Time) []ready.Condition {
 	nodes := slices.DeleteFunc(c.RunningNodes(), func(n cluster.Node) bool { return c.excluded.Has(ready.KindMachine, n.Name) })
-	return ready.Conditions(c.Cluster, nodes, since)
+	conditions := ready.Conditions(c.Cluster, nodes, since)
+	if c.Kind.Nodes == changespec.Adds {
+		return append([]ready.Condition{ready.Admission(c.Cluster)}, conditions...)
+	}
+	return conditions
 }
 
 // AwaitWorkloads waits for the workloads between two nodes of a change.
