@@ -61,7 +61,7 @@ var unusualClusters = []unusualCluster{
 		kubectl -n kube-system delete deployment coredns --cascade=foreground`},
 	{name: "no kube-proxy", config: "networking: {kubeProxyMode: none}"},
 	{
-		name: "no pod network", config: "networking: {cni: none}", named: "not Ready", statuses: map[string]int{"upgrade": 4},
+		name: "no pod network", config: "networking: {cni: none}",
 		adapt: func(pod *corev1.PodSpec) {
 			pod.HostNetwork = true
 			pod.Tolerations = append(pod.Tolerations, corev1.Toleration{Key: corev1.TaintNodeNotReady, Operator: corev1.TolerationOpExists})

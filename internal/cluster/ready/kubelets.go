@@ -27,7 +27,7 @@ func kubelet(c *cluster.Cluster, n cluster.Node) Condition {
 		err := askKubelet(ctx, c, n, "healthz")
 		switch {
 		case errors.Is(err, context.DeadlineExceeded):
-		case !apierrors.IsServiceUnavailable(err), !hasServer(ctx, n), acceptsConnections(ctx, c, object):
+		case !apierrors.IsServiceUnavailable(err), !HasServer(ctx, n), acceptsConnections(ctx, c, object):
 			return nil
 		}
 		return failure.With(fmt.Errorf("the API server cannot reach the kubelet of %s: %w", n.Name, err),
@@ -64,8 +64,8 @@ func acceptsConnections(ctx context.Context, c *cluster.Cluster, node *corev1.No
 	return err == nil
 }
 
-// hasServer reports whether a kubelet is configured to serve other hosts. In doubt, it is.
-func hasServer(ctx context.Context, n cluster.Node) bool {
+// HasServer reports whether a kubelet is configured to serve other hosts. In doubt, it is.
+func HasServer(ctx context.Context, n cluster.Node) bool {
 	config := struct {
 		EnableServer bool   `json:"enableServer"`
 		Address      string `json:"address"`

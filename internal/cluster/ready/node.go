@@ -41,7 +41,7 @@ func Node(c *cluster.Cluster, n cluster.Node, want Expectation) Condition {
 		}
 
 		why := readiness.NodeNotReady(object)
-		if why == "" || readiness.NodeCondition(object).Status == corev1.ConditionFalse && lacksPodNetwork(ctx, n) {
+		if why == "" || readiness.NodeCondition(object).Status == corev1.ConditionFalse && LacksPodNetwork(ctx, n) {
 			return nil
 		}
 		return fmt.Errorf("%s: %s", n.Name, why)
@@ -92,8 +92,8 @@ func checkRenewed(ctx context.Context, c *cluster.Cluster, name string, since ti
 // cniConfigDir is where every pod network puts its configuration.
 const cniConfigDir = "/etc/cni/net.d"
 
-// lacksPodNetwork reports whether a node was created without a pod network, and the user has installed none.
-func lacksPodNetwork(ctx context.Context, n cluster.Node) bool {
+// LacksPodNetwork reports whether a node was created without a pod network, and the user has installed none.
+func LacksPodNetwork(ctx context.Context, n cluster.Node) bool {
 	conf, err := n.Config(ctx)
 	if err != nil || conf.CNI != nodespec.NoNetwork {
 		return false

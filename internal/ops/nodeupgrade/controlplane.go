@@ -17,9 +17,9 @@ import (
 
 // awaitControlPlane waits until the node's control plane pods are Ready. A kubelet of another minor
 // version can assign new UIDs to static pods. It then restarts them, but only after it has reported
-// the node as Ready.
+// the node as Ready. A kubelet without a server cannot be asked.
 func (n *Node) awaitControlPlane(ctx context.Context, step status.Step) error {
-	if !n.drain.Node.IsControlPlane() {
+	if !n.drain.Node.IsControlPlane() || !ready.HasServer(ctx, n.drain.Node) {
 		return nil
 	}
 	return ready.Await(ctx, step, ready.Condition{Kind: ready.KindNode, Subject: n.drain.Node.Name, Check: n.checkControlPlane})

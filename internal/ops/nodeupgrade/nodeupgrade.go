@@ -163,7 +163,8 @@ func (n *Node) kubeadm(ctx context.Context, to string, back bool) error {
 	if err != nil && !errors.Is(err, provider.ErrNotFound) {
 		return err
 	}
-	command, err := kubeadm.UpgradeCommand(to, n.plan.First, back, config)
+	upgrade := kubeadm.Upgrade{To: to, IsFirst: n.plan.First, IsDowngrade: back}
+	command, err := n.adapt(ctx, upgrade).Command(config)
 	if err != nil {
 		return err
 	}
