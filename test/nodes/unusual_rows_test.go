@@ -77,7 +77,9 @@ var unusualClusters = []unusualCluster{
 			   "clientConfig": {"service": {"namespace": "default", "name": "nothing"}},
 			   "rules": [{"apiGroups": [""], "apiVersions": ["*"], "operations": ["CREATE"], "resources": ["pods"]}]}]}
 			END`,
-		after: "kubectl delete validatingwebhookconfiguration down",
+		// The annotation ends the controller's back-off, which may have grown to minutes.
+		after: `kubectl delete validatingwebhookconfiguration down
+			kubectl annotate replicasets --all --all-namespaces --overwrite "retry=$RANDOM"`,
 	},
 	{name: "a full quota", once: "kubectl create quota full --hard=pods=2"},
 	{

@@ -15,7 +15,8 @@ import (
 // process is a process of the node that has not exited.
 type process struct {
 	pid, parent int
-	// name is the first 15 characters of the executable's name.
+	// name is that of the container, for a static pod in kube-system. Otherwise it is the first 15 characters
+	// of the executable's name.
 	name        string
 	isSuspended bool
 	cgroups     string
@@ -32,13 +33,33 @@ var podCgroup = regexp.MustCompile(`^.*?pod([0-9a-f]{32}|[-_0-9a-f]{36})(?:[^/]*
 // processes returns the processes, sorted by PID.
 func (n *Node) processes() []process {
 	var all []process
+	names := n.systemContainers()
 	for _, dir := range n.glob("/proc/[0-9]*") {
-		if p, ok := parseProcess(n.text(dir, "stat"), n.text(dir, "cgroup")); ok {
-			all = append(all, p)
+		p, ok := parseProcess(n.text(dir, "stat"), n.text(dir, "cgroup"))
+		if !ok {
+			continue
 		}
+		if name, isKnown := names[p.container]; isKnown && p.isStatic { // the user may have renamed the binary
+			p.name = name
+		}
+		all = append(all, p)
 	}
 	slices.SortFunc(all, func(a, b process) int { return a.pid - b.pid })
 	return all
+}
+
+// systemLog matches the link that the kubelet creates for a container's log, once that has started.
+var systemLog = regexp.MustCompile(`_kube-system_(.+)-([0-9a-f]{64})\.log$`)
+
+// systemContainers returns the names of the containers in kube-system by ID. It works while the runtime is down.
+func (n *Node) systemContainers() map[string]string {
+	names := map[string]string{}
+	for _, link := range n.names("/var/log/containers") {
+		if match := systemLog.FindStringSubmatch(link); match != nil {
+			names[match[2]] = match[1]
+		}
+	}
+	return names
 }
 
 func (p process) dir() string { return "/proc/" + strconv.Itoa(p.pid) }
@@ -69,7 +90,8 @@ func parseProcess(stat, cgroups string) (process, bool) {
 // isComponent reports whether p is one of the named static pods or systemd services.
 func (p process) isComponent(names ...string) bool {
 	for _, name := range names {
-		if p.isStatic && p.name == name[:min(len(name), 15)] || p.isIn(name+".service") {
+		isNamed := p.name == name || p.name == name[:min(len(name), 15)]
+		if p.isStatic && isNamed || p.isIn(name+".service") {
 			return true
 		}
 	}
