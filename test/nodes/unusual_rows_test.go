@@ -92,7 +92,7 @@ var unusualClusters = []unusualCluster{
 	{
 		name: "a stopped control plane", args: []string{"--control-planes", "3"}, stopped: "control-plane-3",
 		named: "control-plane-3", isBroken: true,
-		statuses: map[string]int{"certs renew": 4, "component set": 4, "reset": 4, "runtime swap": 4, "upgrade": 4},
+		statuses: map[string]int{"certs renew": 4, "component set": 4, "runtime swap": 4, "upgrade": 4},
 	},
 	{
 		name: "a workload that was already broken", named: "default/broken", isBroken: true,

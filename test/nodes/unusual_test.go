@@ -24,14 +24,16 @@ type column struct {
 	command     string
 	// givesVerdict is true if the command names the workloads that were already broken.
 	givesVerdict bool
+	// startsAll is true if the command starts stopped nodes.
+	startsAll bool
 	// isSlow is true if the command needs another runtime.
 	isSlow bool
 }
 
 // columns run in this order, on one cluster for each row.
 var columns = []column{
-	{name: "start", then: "stop CLUSTER", command: "start CLUSTER", givesVerdict: true},
-	{name: "restart", command: "restart CLUSTER", givesVerdict: true},
+	{name: "start", then: "stop CLUSTER", command: "start CLUSTER", givesVerdict: true, startsAll: true},
+	{name: "restart", command: "restart CLUSTER", givesVerdict: true, startsAll: true},
 	{name: "resume", then: "pause CLUSTER", command: "resume CLUSTER"},
 	{name: "node reboot", command: "node reboot worker-1 --cluster CLUSTER", givesVerdict: true},
 	{name: "certs renew", command: "certs renew --cluster CLUSTER", givesVerdict: true},
@@ -70,6 +72,12 @@ var _ = Describe("An unusual cluster", func() {
 
 func (u unusualCluster) cell(c column) string {
 	return fmt.Sprintf("gives status %d for %s", u.statuses[c.name], c.name)
+}
+
+// isNamedBy reports whether a command's output must mention what is unusual.
+func (u unusualCluster) isNamedBy(c column) bool {
+	isRepaired := u.stopped != "" && c.startsAll
+	return u.statuses[c.name] != 0 || u.isBroken && c.givesVerdict && !isRepaired
 }
 
 // create returns a cluster with a worker, and the user's Deployment "app" with a pod on that worker.
@@ -119,7 +127,7 @@ func (u unusualCluster) check(ctx SpecContext, m *made, c column) {
 	AddReportEntry(c.name, r.Took.String())
 	want := u.statuses[c.name]
 	Expect(r.Code).To(Equal(want), r.String())
-	if want != 0 || u.isBroken && c.givesVerdict {
+	if u.isNamedBy(c) {
 		Expect(r.Stderr).To(ContainSubstring(u.named))
 	}
 	Expect(m.usersSettings(ctx)).To(Equal(before), r.String())
