@@ -78,7 +78,7 @@ func Roll[T any](ctx context.Context, c *Change, turns []Turn[T]) ([]time.Durati
 		if t.Skip == "" {
 			turns[i].Change = c.addToRecord(t.Drain, t.Change)
 			t.Drain.WarnOfEmptyDirs(ctx)
-			c.discardBarePods(t.Drain.Node)
+			c.discardPods(t.Drain.Node)
 		}
 	}
 
@@ -94,13 +94,18 @@ func Roll[T any](ctx context.Context, c *Change, turns []Turn[T]) ([]time.Durati
 	return took, nil
 }
 
-// discardBarePods gives up the pods without a controller that --force deletes, or whose node is down already.
-func (c *Change) discardBarePods(n cluster.Node) {
-	if c.Force || !n.IsRunning() {
-		c.Workloads.Discard(func(pod *corev1.Pod) bool {
-			return pod.Spec.NodeName == n.Name && drain.Evicts(pod) && metav1.GetControllerOf(pod) == nil
-		})
-	}
+// discardPods gives up the pods without a controller that --force deletes or whose node is down already, and the
+// DaemonSet pods of a node that is removed.
+func (c *Change) discardPods(n cluster.Node) {
+	c.Workloads.Discard(func(pod *corev1.Pod) bool {
+		if pod.Spec.NodeName != n.Name {
+			return false
+		}
+		if owner := metav1.GetControllerOf(pod); owner != nil {
+			return owner.Kind == "DaemonSet" && c.Kind.Nodes == changespec.Removes
+		}
+		return drain.Evicts(pod) && (c.Force || !n.IsRunning())
+	})
 }
 
 // addToRecord lists a node's turn. The record is written when the first turn begins.
