@@ -40,8 +40,6 @@ const (
 		until kubectl -n kube-system get lease mine; do sleep 1; done`
 )
 
-var podsCannotReturn = map[string]int{"node remove": 3, "runtime swap": 3, "upgrade": 3}
-
 var unusualClusters = []unusualCluster{
 	{name: "a renamed scheduler", once: `mkdir /opt/mine
 		cp "/proc/$(pgrep -x kube-scheduler)/exe" /opt/mine/my-scheduler
@@ -70,7 +68,9 @@ var unusualClusters = []unusualCluster{
 	{name: "kubelets without their server", config: "patches: {kubelet: {enableServer: false}}"},
 	{name: "kubelets on loopback", config: "patches: {kubelet: {address: 127.0.0.1}}"},
 	{
-		name: "a failing webhook", named: "down.example.com", statuses: podsCannotReturn,
+		name: "a failing webhook", named: "down.example.com",
+		// kubeadm cannot upgrade a static pod whose mirror pod is refused.
+		statuses: map[string]int{"node remove": 3, "runtime swap": 3, "upgrade": 4},
 		before: `kubectl create -f - <<-END
 			{"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "metadata": {"name": "down"},
 			 "webhooks": [{"name": "down.example.com", "admissionReviewVersions": ["v1"], "sideEffects": "None",
@@ -83,8 +83,9 @@ var unusualClusters = []unusualCluster{
 	},
 	{name: "a full quota", once: "kubectl create quota full --hard=pods=2"},
 	{
-		name: "all nodes cordoned", named: "unschedulable", statuses: podsCannotReturn,
-		before: "kubectl cordon -l kubernetes.io/os",
+		name: "all nodes cordoned", named: "unschedulable",
+		statuses: map[string]int{"node remove": 3, "runtime swap": 3, "upgrade": 3},
+		before:   "kubectl cordon -l kubernetes.io/os",
 		// The workers come first, so that the user's pods return to one.
 		after: `kubectl uncordon -l '!node-role.kubernetes.io/control-plane'
 			kubectl uncordon -l kubernetes.io/os`,

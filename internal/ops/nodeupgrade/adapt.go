@@ -22,10 +22,7 @@ func (n *Node) adapt(ctx context.Context, upgrade kubeadm.Upgrade) kubeadm.Upgra
 	apps := n.drain.Client.AppsV1()
 	upgrade.LacksDNS = isMissing(ctx, apps.Deployments(metav1.NamespaceSystem).Get, "coredns")
 	upgrade.LacksProxy = isMissing(ctx, apps.DaemonSets(metav1.NamespaceSystem).Get, "kube-proxy")
-	if upgrade.IsFirst {
-		isRefused := len(ready.Check(ctx, ready.Admission(n.drain.Cluster))) > 0
-		upgrade.CannotRunJob = isRefused || ready.LacksPodNetwork(ctx, n.drain.Node)
-	}
+	upgrade.LacksPodNetwork = ready.LacksPodNetwork(ctx, n.drain.Node)
 	return upgrade
 }
 

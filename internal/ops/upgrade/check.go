@@ -14,6 +14,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
@@ -54,6 +55,9 @@ func planNodes(ctx context.Context, c *change.Change, opt *Options) ([]*node, er
 	}
 	if err == nil {
 		err = checkDrainable(ctx, c, nodes)
+	}
+	if err == nil {
+		err = checkAdmission(ctx, c, nodes)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w; nothing was changed", err)
@@ -170,4 +174,18 @@ func checkDrainable(ctx context.Context, c *change.Change, nodes []*node) (err e
 		}
 	}
 	return nil
+}
+
+// checkAdmission refuses to begin if the API would refuse the mirror pods, for which kubeadm waits in vain.
+func checkAdmission(ctx context.Context, c *change.Change, nodes []*node) error {
+	first := nodes[0]
+	if c.Force || !first.due() || first.drain.HalfChanged {
+		return nil
+	}
+	problems := ready.Survey(ctx, ready.Admission(c.Cluster))
+	if len(problems) == 0 {
+		return nil
+	}
+	return cluster.PreconditionError(fmt.Errorf("kubeadm needs new pods in kube-system, but %s", problems),
+		"repair the webhook, policy or quota; if it admits the pods of kubelets and controllers, add --force")
 }

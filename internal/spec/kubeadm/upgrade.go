@@ -18,8 +18,8 @@ type Upgrade struct {
 	IsDowngrade bool
 	// LacksDNS and LacksProxy are true if the cluster does not have that add-on. kubeadm would install it.
 	LacksDNS, LacksProxy bool
-	// CannotRunJob is true if admission or a missing pod network keeps kubeadm's test pod from starting.
-	CannotRunJob bool
+	// LacksPodNetwork keeps the nodes from becoming Ready, and kubeadm's test pod from starting.
+	LacksPodNetwork bool
 }
 
 // ignoredChecks returns the preflight checks that must not fail the upgrade.
@@ -28,7 +28,7 @@ func (u Upgrade) ignoredChecks() []string {
 		return []string{"all"}
 	}
 	checks := []string{"SystemVerification"} // it needs the kernel configuration, which nodes do not have
-	if u.IsFirst && u.CannotRunJob {
+	if u.IsFirst && u.LacksPodNetwork {
 		checks = append(checks, "CreateJob", "ControlPlaneNodesReady")
 	}
 	if u.IsFirst && u.LacksDNS {

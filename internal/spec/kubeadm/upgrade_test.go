@@ -17,7 +17,7 @@ func TestUpgradeCommand(t *testing.T) {
 		{Upgrade{To: "v1.36.8", IsFirst: true, IsDowngrade: true}, nil, apply + "v1.36.8 --yes --force --ignore-preflight-errors=all"},
 		{Upgrade{To: "v1.38.0-rc.1", IsFirst: true}, nil, apply + "v1.38.0-rc.1 --yes --allow-experimental-upgrades" + ignore},
 		{Upgrade{To: "v1.37.3"}, nil, "kubeadm upgrade node" + ignore},
-		{Upgrade{To: "v1.37.3", IsFirst: true, CannotRunJob: true}, nil, apply + "v1.37.3 --yes" + ignore + ",CreateJob,ControlPlaneNodesReady"},
+		{Upgrade{To: "v1.37.3", IsFirst: true, LacksPodNetwork: true}, nil, apply + "v1.37.3 --yes" + ignore + ",CreateJob,ControlPlaneNodesReady"},
 		{Upgrade{To: "v1.32.0", LacksDNS: true, LacksProxy: true}, nil, "kubeadm upgrade node" + ignore + " --skip-phases=addon/coredns,addon/kube-proxy"},
 		{Upgrade{To: "v1.31.9", LacksDNS: true}, nil, "kubeadm upgrade node" + ignore},
 	} {
