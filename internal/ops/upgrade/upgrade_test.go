@@ -17,11 +17,14 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/kubernetes/fake"
+	ktesting "k8s.io/client-go/testing"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/failure"
@@ -292,6 +295,10 @@ c-a-worker v1.37.3 v1.37.3 false map[]`
 
 func TestUpgrade(t *testing.T) {
 	a := newAging(t)
+	// The cluster has CoreDNS, but its user has deleted kube-proxy.
+	if err := a.client.Tracker().Add(&appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: "coredns", Namespace: metav1.NamespaceSystem}}); err != nil {
+		t.Fatal(err)
+	}
 	done, err := a.upgrade(t, "1.37.3")
 	if err != nil {
 		t.Fatal(err)
@@ -304,11 +311,13 @@ func TestUpgrade(t *testing.T) {
 		if name == "c-1" {
 			how = "apply v1.37.3 --yes"
 		}
+		flags := " --ignore-preflight-errors=SystemVerification"
 		if name != "c-a-worker" {
+			flags += " --skip-phases=addon/kube-proxy"
 			commands = append(commands, name+": sed -i s|server: .*|server: https://c-api:16443| /etc/kubernetes/kubelet.conf", name+": systemctl restart kubelet")
 		}
 		const kubeadm = "flock /run/kluster-upgrade env --unset=HTTPS_PROXY --unset=https_proxy kubeadm"
-		commands = append(commands, name+": "+kubeadm+" upgrade "+how+" --ignore-preflight-errors=SystemVerification",
+		commands = append(commands, name+": "+kubeadm+" upgrade "+how+flags,
 			name+": systemctl restart kubelet", name+": pin kube-apiserver:"+to)
 	}
 	const all = "c-1 c-2 c-3"
@@ -526,4 +535,23 @@ func TestFits(t *testing.T) {
 			t.Errorf("%s to %s: %v, %q", tt.from, tt.to, err, failure.Hints(err))
 		}
 	}
+}
+
+func TestUpgradeIsRefusedIfTheAPIRefusesPods(t *testing.T) {
+	clustertest.InBubble(t, "webhook", func(t *testing.T) {
+		t.Helper()
+		a := newAging(t)
+		if err := a.client.Tracker().Add(&appsv1.DaemonSet{ObjectMeta: metav1.ObjectMeta{Name: "kube-proxy", Namespace: metav1.NamespaceSystem}}); err != nil {
+			t.Fatal(err)
+		}
+		a.client.PrependReactor("create", "pods", func(ktesting.Action) (bool, runtime.Object, error) {
+			return true, nil, errors.New("the webhook is down")
+		})
+
+		_, err := a.upgrade(t, to)
+
+		if failure.Code(err) != failure.CodeHost || !strings.Contains(err.Error(), "the webhook is down") || len(a.commands) > 0 {
+			t.Errorf("got %v after the commands %q, want a refusal that names the webhook", err, a.commands)
+		}
+	})
 }
