@@ -149,3 +149,35 @@ func TestADrainEndsWhenTheKubeletDies(t *testing.T) {
 		}
 	})
 }
+
+func TestADrainWaitsUntilTheSchedulerAvoidsAStoppedNode(t *testing.T) {
+	tests := []struct {
+		name, podOn string
+		taintAfter  time.Duration
+		want        time.Duration
+	}{
+		{name: "until the taint", podOn: "c-1", taintAfter: 50 * time.Second, want: 50 * time.Second},
+		{name: "not without pods to evict", podOn: "c-3", taintAfter: time.Hour},
+		{name: "not forever", podOn: "c-1", taintAfter: time.Hour, want: 90 * time.Second},
+	}
+	for _, tt := range tests {
+		clustertest.InBubble(t, tt.name, func(t *testing.T) {
+			t.Helper()
+			c := clustertest.NewCluster(t, clustertest.ThreeControlPlanes, clustertest.Pod("web", tt.podOn, "ReplicaSet"))
+			if err := c.Fake.StopNode(t.Context(), "c-2", 0); err != nil {
+				t.Fatal(err)
+			}
+			tainted := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "c-2"}}
+			tainted.Spec.Taints = []corev1.Taint{{Key: corev1.TaintNodeUnreachable}}
+			controller := time.AfterFunc(tt.taintAfter, func() { _, _ = c.Client.CoreV1().Nodes().Update(t.Context(), tainted, metav1.UpdateOptions{}) })
+			defer controller.Stop()
+			began := time.Now()
+
+			err := firstNode(t, c).AwaitDownNodes(t.Context(), status.Discard)
+
+			if got := time.Since(began).Truncate(10 * time.Second); err != nil || got != tt.want {
+				t.Errorf("got %v after %v, want no error after %v", err, got, tt.want)
+			}
+		})
+	}
+}

@@ -2,6 +2,7 @@ package readiness
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -32,10 +33,17 @@ func NodeNotReady(node *corev1.Node) string {
 	if !NodeSaysReady(node) {
 		return cmp.Or(NodeCondition(node).Message, "not Ready")
 	}
-	for _, taint := range node.Spec.Taints {
-		if taint.Key == corev1.TaintNodeNotReady || taint.Key == corev1.TaintNodeUnreachable {
-			return "Ready, but still has the taint " + taint.Key
-		}
+	if i := slices.IndexFunc(node.Spec.Taints, isDownTaint); i >= 0 {
+		return "Ready, but still has the taint " + node.Spec.Taints[i].Key
 	}
 	return ""
+}
+
+// IsTaintedAsDown reports whether the controller manager has marked a node as not ready or unreachable.
+func IsTaintedAsDown(node *corev1.Node) bool {
+	return slices.ContainsFunc(node.Spec.Taints, isDownTaint)
+}
+
+func isDownTaint(taint corev1.Taint) bool {
+	return taint.Key == corev1.TaintNodeNotReady || taint.Key == corev1.TaintNodeUnreachable
 }

@@ -235,6 +235,9 @@ func (t Turn[T]) check(ctx context.Context, c *Change, step status.Step) error {
 	if !t.Drain.CanDrain(ctx) {
 		return context.Cause(ctx)
 	}
+	if err := t.Drain.AwaitDownNodes(ctx, step); err != nil {
+		return err
+	}
 	return t.Drain.AwaitBudgets(ctx, step)
 }
 
