@@ -2,8 +2,6 @@ package command
 
 import (
 	"context"
-	"log/slog"
-	"sync"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	corev1 "k8s.io/api/core/v1"
@@ -18,32 +16,25 @@ import (
 
 var logDirs = recorder.LogDirs{Pods: "/var/log/pods", Docker: "/var/lib/docker"}
 
-// recordHistory keeps the node's history until ctx is done.
-func recordHistory(ctx context.Context, log *slog.Logger, node nodespec.Node) {
-	store, err := recorder.Open(history.Dir, recorder.DefaultLimits, log)
+// recordHistory starts the jobs that keep the node's history, and records the exits of containers itself.
+func recordHistory(ctx context.Context, j *jobs, node nodespec.Node) error {
+	store, err := recorder.Open(history.Dir, recorder.DefaultLimits, j.log)
 	if err != nil {
-		log.Warn("the node keeps no history", "error", err)
-		return
+		return err
 	}
-	var running sync.WaitGroup
-	defer running.Wait()
-	running.Go(func() {
-		if err := store.KeepLogs(ctx, logDirs); err != nil {
-			log.Warn("the logs of deleted pods are not kept", "error", err)
-		}
-	})
-	running.Go(func() {
-		if err := store.RecordBlocked(ctx); ctx.Err() == nil {
-			log.Warn("packets that network policies drop are not recorded", "error", err)
-		}
-	})
+	j.start(ctx, "keep the logs of deleted pods", func(ctx context.Context) error { return store.KeepLogs(ctx, logDirs) })
+	j.start(ctx, "record dropped packets", store.RecordBlocked)
 	if node.Role == nodespec.RoleControlPlane && len(node.Addrs) > 0 {
 		connect := func(ctx context.Context) (*clientv3.Client, error) { return etcd.Connect(ctx, node.Addrs[0]) }
-		running.Go(func() { store.RecordDeleted(ctx, connect) })
-		running.Go(func() { store.RecordSecrets(ctx, connect) })
+		j.start(ctx, "record deleted objects", infallible(func(ctx context.Context) { store.RecordDeleted(ctx, connect) }))
+		j.start(ctx, "record Secrets", infallible(func(ctx context.Context) { store.RecordSecrets(ctx, connect) }))
 	}
-	if client, err := kube.Client(ctx, nodespec.KubeletConf, corev1.SchemeGroupVersion, log); err == nil {
-		running.Go(func() { requests.RecordInitRuns(ctx, podsOf(client, node), log) })
-		store.RecordExits(ctx, podsOf(client, node))
+
+	client, err := kube.Client(ctx, nodespec.KubeletConf, corev1.SchemeGroupVersion, j.log)
+	if err != nil {
+		return err
 	}
+	j.start(ctx, "record init containers", infallible(func(ctx context.Context) { requests.RecordInitRuns(ctx, podsOf(client, node), j.log) }))
+	store.RecordExits(ctx, podsOf(client, node))
+	return nil
 }

@@ -71,17 +71,11 @@ func runDaemon(ctx context.Context, log *slog.Logger, node nodespec.Node) error 
 		return err
 	}
 	// To save memory, these tasks share the proxy's process, which runs on every node.
-	go warnAboutCapabilities(ctx, log, node)
-	go keepTimerSlack(ctx, log, node)
-	go recordHistory(ctx, log, node)
-	go boot.KeepConnected(ctx, machineOf(node, log))
-	go boot.KeepCertificate(ctx, machineOf(node, log))
-	go func() {
-		if err := resolveHostName(ctx, node); err != nil {
-			log.Error("cannot resolve "+nodespec.HostName, "error", err)
-		}
-	}()
-	gateEtcd(ctx, node, log)
+	background := &jobs{log: log}
+	defer background.running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	startJobs(ctx, background, node)
 	release := holdAPIClients(ctx, node, log)
 	defer release(context.WithoutCancel(ctx))
 	notifyReady(ctx, log)
@@ -91,12 +85,15 @@ func runDaemon(ctx context.Context, log *slog.Logger, node nodespec.Node) error 
 	}, listeners)
 }
 
-func keepTimerSlack(ctx context.Context, log *slog.Logger, node nodespec.Node) {
-	if node.KubeadmDefaults {
-		return
-	}
-	if err := timerslack.Node.Keep(ctx); err != nil {
-		log.Warn("cannot raise timer slack; the node will use more CPU when idle", "error", err)
+func startJobs(ctx context.Context, j *jobs, node nodespec.Node) {
+	j.start(ctx, "warn about capabilities", infallible(func(ctx context.Context) { warnAboutCapabilities(ctx, j.log, node) }))
+	j.start(ctx, "stay connected", infallible(func(ctx context.Context) { boot.KeepConnected(ctx, machineOf(node, j.log)) }))
+	j.start(ctx, "keep the certificate", infallible(func(ctx context.Context) { boot.KeepCertificate(ctx, machineOf(node, j.log)) }))
+	j.start(ctx, "resolve "+nodespec.HostName, func(ctx context.Context) error { return resolveHostName(ctx, node) })
+	j.start(ctx, "record history", func(ctx context.Context) error { return recordHistory(ctx, j, node) })
+	if !node.KubeadmDefaults {
+		j.start(ctx, "raise timer slack", timerslack.Node.Keep)
+		gateEtcd(ctx, j, node)
 	}
 }
 
@@ -144,19 +141,15 @@ func holdAPIClients(ctx context.Context, node nodespec.Node, log *slog.Logger) (
 }
 
 // gateEtcd must run before the kubelet starts. If it fails, the cluster still starts, but more slowly.
-func gateEtcd(ctx context.Context, node nodespec.Node, log *slog.Logger) {
-	if node.KubeadmDefaults || len(node.APIServers) < 2 || !etcdgate.IsNeeded(ctx) {
+func gateEtcd(ctx context.Context, j *jobs, node nodespec.Node) {
+	if len(node.APIServers) < 2 || !etcdgate.IsNeeded(ctx) {
 		return
 	}
 	if err := etcdgate.Close(ctx); err != nil {
-		log.Error("cannot refuse etcd's peers until it has started", "error", err)
+		j.log.Error("cannot refuse etcd's peers until it has started", "error", err)
 		return
 	}
-	go func() {
-		if err := etcdgate.Open(ctx); err != nil {
-			log.Error("cannot stop refusing etcd's peers; the rule expires by itself", "error", err)
-		}
-	}()
+	j.start(ctx, "admit etcd's peers", etcdgate.Open)
 }
 
 // ownServer returns the address of the API server on this node, or "".
