@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
@@ -56,7 +57,11 @@ func (s *simulation) node(n provider.Node) *simNode {
 
 // exec runs a command in a node and returns its exit status.
 func (s *simulation) exec(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	call := "exec " + n.Name + ": " + strings.ReplaceAll(strings.Join(cmd.Args, " "), "\n", " ")
+	if slices.Equal(cmd.Args, agentclient.SessionCommand) {
+		clustertest.AnswerAgent(cmd, func(agentapi.Request) agentapi.Reply { return agentapi.Reply{} })
+		return 0
+	}
+	call := "exec " + n.Name + ": " + describe(&cmd)
 	scripted, err := s.rules.apply(ctx, call)
 	switch {
 	case err != nil:
@@ -76,6 +81,18 @@ func (s *simulation) exec(ctx context.Context, n provider.Node, cmd provider.Com
 		return 1
 	}
 	return 0
+}
+
+// describe returns the text that rules match: the command line, and the changes that it asks of the agent.
+func describe(cmd *provider.Command) string {
+	line := strings.ReplaceAll(strings.Join(cmd.Args, " "), "\n", " ")
+	if !slices.Equal(cmd.Args, agentclient.Command) {
+		return line
+	}
+	var request agentapi.Request
+	_ = json.NewDecoder(cmd.Stdin).Decode(&request)
+	cmd.Stdin = bytes.NewReader(encode.JSON(request))
+	return strings.Join(append(xslices.Distinct(xslices.Map(request, clustertest.ChangeOf)), line), " ")
 }
 
 // run simulates a command in a node. It implements only the commands whose output or side effects
@@ -151,12 +168,6 @@ func (s *simulation) runAgent(n *simNode, args []string, input []byte, out io.Wr
 		return s.bootstrap(n)
 	case strings.HasPrefix(line, "api-servers "):
 		return s.changeNodeConf(n, func(conf *nodespec.Node) { conf.APIServers = args[1:] })
-	case strings.HasPrefix(line, "runtime use "):
-		n.runtime = args[2]
-	case strings.HasPrefix(line, "runtime record "):
-		return s.changeNodeConf(n, func(conf *nodespec.Node) { conf.Runtime, conf.OCIRuntime = args[2], args[3] })
-	case line == "runtime restore":
-		n.runtime = ""
 	case line == "fault start":
 		var order faultspec.Order
 		if err := json.Unmarshal(input, &order); err != nil || !order.Lasts() {
@@ -228,6 +239,19 @@ func (s *simulation) answer(n *simNode, input []byte, out io.Writer) error {
 	if err := json.Unmarshal(input, &request); err != nil {
 		return err
 	}
+	if use := clustertest.ArgsOf(request, agentapi.StepUseRuntime); use != nil {
+		n.runtime = use.Runtime
+	}
+	if clustertest.HasStep(request, agentapi.StepRestoreRuntime) {
+		n.runtime = ""
+	}
+	if record := clustertest.ArgsOf(request, agentapi.StepRecordRuntime); record != nil {
+		err := s.changeNodeConf(n, func(conf *nodespec.Node) { conf.Runtime, conf.OCIRuntime = record.Runtime, record.OCIRuntime })
+		if err != nil {
+			return err
+		}
+	}
+
 	var reply agentapi.Reply
 	if call := clustertest.ArgsOf(request, agentapi.StepEtcd); call != nil {
 		reply = s.answerEtcd(n, *call)

@@ -162,8 +162,6 @@ func (b *builder) addBinaries(ctx context.Context, p *parts, s *stack, names []s
 func (b *builder) manifest(ctx context.Context, p *parts, images []clusterImage) (nodespec.Manifest, error) {
 	m := nodespec.Manifest{Kubernetes: b.r.Kubernetes, Arch: b.r.Arch, Runtimes: b.r.Runtimes, Recipe: b.r.Digest(), Unavailable: b.r.Unavailable}
 	m.PatchesAllRuntimes = true
-	m.KeepsUserConfig = true
-	m.KeepsEdits = true
 	m.AdoptsImages = true
 	m.KubeadmDefaults, m.ConfiguresVersions, m.ChosenVersions = true, true, b.r.ChosenVersions
 	reported, err := b.userVersions(ctx, p)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -147,6 +148,21 @@ var _ = Describe("on one node", Ordered, ContinueOnFailure, func() {
 			Entry("a kube-proxy that writes no rules", "kube-proxy", onlyHealthz),
 		}),
 	)
+
+	It("a runtime that answers but starts no pod is rolled back, unless the one before did that too", harness.Change, func(ctx SpecContext) {
+		stock := l.MustExec(ctx, l.node, "cat", "/proc/"+l.pid(ctx, "containerd")+"/exe")
+		broken := "containerd=" + l.save("containerd", strings.ReplaceAll(stock, "SCMP_ACT_ERRNO", "SCMP_ACT_ERRNX"))
+
+		r := l.Run(ctx, l.args("set", broken)...)
+		Expect(r.Code).To(Equal(1), "%s", r)
+		Expect(r.Stderr).To(And(ContainSubstring("SCMP_ACT_ERRNX"), ContainSubstring("the node was rolled back")))
+		Expect(l.replaced(ctx)).To(BeEmpty())
+
+		Expect(l.Run(ctx, l.args("set", broken, "--no-rollback")...).Code).To(Equal(1))
+		Expect(l.component(ctx, "set", broken).Stderr).To(ContainSubstring("could not start that pod before either"))
+		l.component(ctx, "reset")
+		l.works(ctx)
+	})
 
 	DescribeTable("the node rolls back by itself when kluster is killed", func(ctx SpecContext, name, step string) {
 		r := l.KilledAt(step).Run(ctx, l.args("set", name+"="+l.compiled(ctx, "bad", hangs), "--no-rollback", "--timeout", "5s")...)

@@ -132,8 +132,8 @@ func (l *lab) works(ctx context.Context) {
 func (l *lab) isTidy(ctx context.Context) {
 	GinkgoHelper()
 	Eventually(ctx, func() string {
-		return l.sh(ctx, `ls -d /var/lib/kubelet/kluster/{layers/staged*,components/pending*} /etc/systemd/system/kluster-rollback* /etc/kubernetes/manifests/.*.next
-			iptables -S INPUT | grep 6443; crictl pods --quiet --namespace kluster-probe`).Stdout
+		return l.sh(ctx, `ls -d /var/lib/kubelet/kluster/{layers/staged*,before-build*} /etc/kubernetes/manifests/{.*.next,kluster-probe.yaml}
+			nft list tables | grep kluster-restart; crictl pods --quiet --state ready --name kluster-probe`).Stdout
 	}, harness.PodTimeout, time.Second).Should(BeEmpty())
 }
 

@@ -3,6 +3,7 @@ package agentclient
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
@@ -24,15 +26,14 @@ import (
 	"github.com/kluster-project/kluster/provider"
 )
 
-// updateDir holds kluster's agent in a node whose image has another version. The node's services keep
-// running the image's agent.
-const updateDir = "/var/lib/kubelet/kluster/agent-" + agentapi.Version
+// searchPath prefers kluster's agent in a node whose image has another version.
+var searchPath = "PATH=" + path.Dir(agentapi.UpdatedAgent) + ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-// Command is the command line that answers a request.
-var Command = []string{
-	"env", "PATH=" + updateDir + ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
-	"kluster-node", "call", agentapi.Version,
-}
+// Command is the command line that answers a request, and SessionCommand the one that answers several.
+var (
+	Command        = []string{"env", searchPath, "kluster-node", "call", agentapi.Version}
+	SessionCommand = []string{"env", searchPath, "kluster-node", "session", agentapi.Version}
+)
 
 // Call sends a request. If the node is from another release, it first gives it a matching agent.
 func Call(ctx context.Context, n cluster.Node, request ...agentapi.Step) (agentapi.Reply, error) {
@@ -66,14 +67,37 @@ func Do(ctx context.Context, n cluster.Node, request ...agentapi.Step) error {
 	return err
 }
 
-// TakeOver makes a node from an earlier release use kluster's agent for everything, also when it boots.
-func TakeOver(ctx context.Context, n cluster.Node) error {
+// restartTimeout is longer than the agent's own limits.
+const restartTimeout = 2 * time.Minute
+
+// Restart restarts daemons. Only the update of an agent can be canceled, because a killed restart would leave
+// the kubelet suspended.
+func Restart(ctx context.Context, n cluster.Node, restart agentapi.Restart) error {
 	if err := Do(ctx, n); err != nil {
 		return err
 	}
-	const script = `[ ! -x "$1" ] || { ln -sfn "$1" "$2.new" && mv -T "$2.new" "$2"; }`
-	cmd := provider.Command{Args: []string{path.Join(updateDir, "kluster-node"), nodespec.NodeBinary}}
-	return n.Script(ctx, script, cmd)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restartTimeout)
+	defer cancel()
+	return Do(ctx, n, agentapi.StepRestart.With(restart))
+}
+
+// testPodTimeout limits the start of a test pod in a swap or an upgrade.
+const testPodTimeout = time.Minute
+
+// TryPod returns why a node cannot start a test pod, or "" if it can.
+func TryPod(ctx context.Context, n cluster.Node, pod agentapi.TryPod) (problem string, err error) {
+	pod.Timeout = cmp.Or(pod.Timeout, testPodTimeout)
+	reply, err := Call(ctx, n, agentapi.StepTryPod.With(pod))
+	return reply.Health.Problem, err
+}
+
+// VerifyPod is like TryPod, but returns the problem as an error.
+func VerifyPod(ctx context.Context, n cluster.Node, pod agentapi.TryPod) error {
+	problem, err := TryPod(ctx, n, pod)
+	if problem != "" {
+		return errors.New(problem)
+	}
+	return err
 }
 
 // Etcd sends a request to etcd from a control plane node.
@@ -92,10 +116,14 @@ func send(ctx context.Context, n cluster.Node, request agentapi.Request) (agenta
 	if err := json.Unmarshal(out.Bytes(), &reply); err != nil {
 		return reply, fmt.Errorf("%s: reading the agent's reply: %w", n.Name, err)
 	}
-	if reply.Error != "" {
-		return reply, fmt.Errorf("%s: %w", n.Name, cluster.ErrorOf(reply.Error))
+	return reply, errorOf(n, reply)
+}
+
+func errorOf(n cluster.Node, reply agentapi.Reply) error {
+	if reply.Error == "" {
+		return nil
 	}
-	return reply, nil
+	return fmt.Errorf("%s: %w", n.Name, cluster.ErrorOf(reply.Error))
 }
 
 func install(ctx context.Context, n cluster.Node, step status.Step) error {
@@ -117,9 +145,9 @@ func install(ctx context.Context, n cluster.Node, step status.Step) error {
 		return err
 	}
 	// The rename keeps a concurrent or later call from running a partial copy.
-	staged := nodespec.File{Path: path.Join(updateDir, rand.Text()), Mode: 0o755, Data: binary}
+	staged := nodespec.File{Path: agentapi.UpdatedAgent + "." + rand.Text(), Mode: 0o755, Data: binary}
 	if err := n.PutFiles(ctx, staged); err != nil {
 		return err
 	}
-	return n.Run(ctx, "mv", staged.Path, path.Join(updateDir, "kluster-node"))
+	return n.Run(ctx, "mv", staged.Path, agentapi.UpdatedAgent)
 }

@@ -51,7 +51,7 @@ type Cluster struct {
 
 	mu       sync.Mutex
 	Notes    []string          // "NODE: TEXT" for each disruption in a node's history
-	Commands []string          // "NODE: COMMAND"; reads are not recorded
+	Commands []string          // "NODE: COMMAND", or the ChangeOf a step; reads are not recorded
 	Uses     map[string]string // node name to configured runtime
 	// Broken and Hung inject faults. A command fails if it contains the string in Broken, and
 	// blocks until it is canceled if it contains the string in Hung.
@@ -67,7 +67,6 @@ type Cluster struct {
 
 // allRuntimes is the manifest of an image with all container runtimes.
 var allRuntimes = nodespec.Manifest{
-	KeepsEdits: true,
 	Kubernetes: "v1.36.3", Runtimes: cri.Names(), Components: []nodespec.ComponentRecord{{Name: "runc"}, {Name: "crun"}},
 }
 
@@ -194,7 +193,7 @@ func NoteIn(cmd provider.Command) (note history.Disruption, ok bool) {
 
 // handle simulates a command in a node.
 func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	answer := func(r agentapi.Request) agentapi.Reply { return AnswerEtcd(ctx, s.Provider, r, s.LostMembers...) }
+	answer := func(r agentapi.Request) agentapi.Reply { return s.Answer(ctx, n, r) }
 	if AnswerAgent(cmd, answer) || AnswerQuery(n, cmd) {
 		return 0
 	}
@@ -211,59 +210,74 @@ func (s *Cluster) handle(ctx context.Context, n provider.Node, cmd provider.Comm
 		return 0
 	}
 	line := strings.TrimSpace(strings.Join(cmd.Args, " "))
+	if !s.succeeds(ctx, n, line) || line == "systemctl start kubelet" && s.report(ctx, n.Name) != nil {
+		return 1
+	}
+	return 0
+}
+
+// succeeds records a command or a step, and applies the injected faults.
+func (s *Cluster) succeeds(ctx context.Context, n provider.Node, line string) bool {
 	s.mu.Lock()
 	s.Commands = append(s.Commands, n.Name+": "+line)
 	broken, hung := s.Broken != "" && strings.Contains(line, s.Broken), s.Hung != "" && strings.Contains(line, s.Hung)
 	s.mu.Unlock()
 	if hung {
 		<-ctx.Done()
-		return 1
 	}
-	if broken {
-		return 1
-	}
-	switch {
-	case strings.HasPrefix(line, "kluster-node runtime use "):
-		s.Uses[n.Name] = cmd.Args[3]
-	case strings.HasPrefix(line, "kluster-node runtime record "):
-		return s.nodeConf(ctx, n, cmd.Args[3], cmd.Args[4])
-	case line == "kluster-node runtime restore":
-		nodeConf, err := s.Env.Attach(n).Config(ctx)
-		if err != nil {
-			return 1
-		}
-		s.Uses[n.Name] = nodeConf.Runtime
-		return s.report(ctx, n.Name)
-	case line == "systemctl start kubelet":
-		return s.report(ctx, n.Name)
-	}
-	return 0
+	return !hung && !broken
 }
 
-func (s *Cluster) nodeConf(ctx context.Context, n provider.Node, name, oci string) int {
-	nodeConf, err := s.Env.Attach(n).Config(ctx)
-	nodeConf.Runtime, nodeConf.OCIRuntime = name, oci
-	if err != nil || s.Fake.WriteFile(n.ID, nodespec.NodeFile, encode.JSON(nodeConf)) != nil {
-		return 1
+// Answer simulates a node's agent.
+func (s *Cluster) Answer(ctx context.Context, n provider.Node, request agentapi.Request) agentapi.Reply {
+	for _, step := range request {
+		if line := ChangeOf(step); line != "" && !s.succeeds(ctx, n, line) {
+			return agentapi.Reply{Error: "simulated failure"}
+		}
 	}
-	return 0
+	if err := s.apply(ctx, n, request); err != nil {
+		return agentapi.Reply{Error: err.Error()}
+	}
+	return AnswerEtcd(ctx, s.Provider, request, s.LostMembers...)
+}
+
+func (s *Cluster) apply(ctx context.Context, n provider.Node, request agentapi.Request) error {
+	if use := ArgsOf(request, agentapi.StepUseRuntime); use != nil {
+		s.Uses[n.Name] = use.Runtime
+	}
+	if install := ArgsOf(request, agentapi.StepInstall); install != nil {
+		return s.Fake.WriteFile(n.ID, install.Edits[0].Path, install.Edits[0].Data)
+	}
+
+	record := ArgsOf(request, agentapi.StepRecordRuntime)
+	if record == nil && !HasStep(request, agentapi.StepRestoreRuntime) {
+		return nil
+	}
+	conf, err := s.Env.Attach(n).Config(ctx)
+	if err != nil {
+		return err
+	}
+	if record == nil {
+		s.Uses[n.Name] = conf.Runtime
+		return s.report(ctx, n.Name)
+	}
+	conf.Runtime, conf.OCIRuntime = record.Runtime, record.OCIRuntime
+	return s.Fake.WriteFile(n.ID, nodespec.NodeFile, encode.JSON(conf))
 }
 
 // Heartbeat returns the time of the first status of a kubelet that starts now. A status has whole seconds.
 func Heartbeat() metav1.Time { return metav1.NewTime(time.Now().Add(time.Second)) }
 
 // report updates the node's status, as a kubelet does when it starts.
-func (s *Cluster) report(ctx context.Context, name string) int {
+func (s *Cluster) report(ctx context.Context, name string) error {
 	n, err := s.Client.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
-		return 1
+		return err
 	}
 	n.Status = s.status(s.Uses[name])
 	n.Status.Conditions[0].LastHeartbeatTime = Heartbeat()
-	if _, err := s.Client.CoreV1().Nodes().Update(ctx, n, metav1.UpdateOptions{}); err != nil {
-		return 1
-	}
-	return 0
+	_, err = s.Client.CoreV1().Nodes().Update(ctx, n, metav1.UpdateOptions{})
+	return err
 }
 
 // eviction deletes a pod unless it is listed in Budgets.

@@ -25,7 +25,6 @@ func AnswerQuery(n provider.Node, cmd provider.Command) bool {
 			"io.kubernetes.pod.namespace": "kube-system", "io.kubernetes.pod.name": "kube-apiserver-%s"}}]}`, n.Name)
 	case strings.HasSuffix(line, "|| preloaded"), strings.HasSuffix(line, " -maxdepth 0 -empty"), line == "systemctl is-system-running":
 	case strings.HasPrefix(line, "ctr deprecations list"), strings.Contains(line, "/proxy/metrics/"):
-	case cmd.Args[0] == "find" && cmd.Args[1] == nodespec.ManifestsDir:
 	case AnswerAgent(cmd, func(agentapi.Request) agentapi.Reply { return agentapi.Reply{} }):
 	case strings.Contains(line, nodespec.CheckpointDir+" list "):
 	default:
@@ -34,16 +33,36 @@ func AnswerQuery(n provider.Node, cmd provider.Command) bool {
 	return true
 }
 
-// AnswerAgent answers a request to a node's agent. It reports whether cmd is such a request.
+// AnswerAgent answers the requests of a call to a node's agent, or of a session. It reports whether cmd is either.
 func AnswerAgent(cmd provider.Command, answer func(agentapi.Request) agentapi.Reply) bool {
-	if !slices.Equal(cmd.Args, agentclient.Command) {
+	if !slices.Equal(cmd.Args, agentclient.Command) && !slices.Equal(cmd.Args, agentclient.SessionCommand) {
 		return false
 	}
-	var request agentapi.Request
-	if json.NewDecoder(cmd.Stdin).Decode(&request) == nil { // otherwise the missing reply fails the call
+	for decoder := json.NewDecoder(cmd.Stdin); ; {
+		var request agentapi.Request
+		if decoder.Decode(&request) != nil {
+			return true
+		}
 		_ = json.NewEncoder(cmd.Stdout).Encode(answer(request))
 	}
-	return true
+}
+
+// ChangeOf describes a step that changes a node's software, as in "UseRuntime cri-o crun chosen". It returns ""
+// for any other step.
+func ChangeOf(step agentapi.Step) string {
+	var choice agentapi.Choice
+	switch step.Kind {
+	case string(agentapi.StepStopRuntime), string(agentapi.StepUseRuntime), string(agentapi.StepStartRuntime), string(agentapi.StepRecordRuntime):
+		_ = json.Unmarshal(step.Args, &choice)
+		words := []string{step.Kind, choice.Runtime, choice.OCIRuntime}
+		if choice.IsOCIChosen {
+			words = append(words, "chosen")
+		}
+		return strings.Join(words, " ")
+	case string(agentapi.StepInstall), string(agentapi.StepCommit), string(agentapi.StepRollBack), string(agentapi.StepRestart), agentapi.StepRestoreRuntime.Kind:
+		return step.Kind
+	}
+	return ""
 }
 
 // ArgsOf returns the arguments of a request's step, or nil if it has no step of that kind.
@@ -55,4 +74,9 @@ func ArgsOf[Args any](request agentapi.Request, kind agentapi.Kind[Args]) *Args 
 		}
 	}
 	return nil
+}
+
+// HasStep reports whether a request has a step that takes no arguments.
+func HasStep(request agentapi.Request, step agentapi.Step) bool {
+	return slices.ContainsFunc(request, func(s agentapi.Step) bool { return s.Kind == step.Kind })
 }

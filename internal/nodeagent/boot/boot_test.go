@@ -14,8 +14,8 @@ import (
 var repairs = []string{
 	"user-namespace", "cgroup-mounts-writable", "mount-setuid", "shared-mounts", "cgroup-v1-unscoped",
 	"cgroup-v1-misc", "cgroup-v1-unified", "cgroup-v1-kubelet", "booted-mark", "machine-id", "product-files", "uncovered-sysfs",
-	"kernel-log", "devices", "kernel-parameters", "inotify", "addresses", "iptables-alternative", "dns", "proxy-environment", "authorities", "etcd-data", "emptydir-writers", "static-pods", "virtual-address",
-	"runtime-versions", "runtime-configuration", "kubelet-runtime", "host-node", "pod-network-configuration",
+	"kernel-log", "devices", "kernel-parameters", "inotify", "addresses", "iptables-alternative", "dns", "proxy-environment", "authorities", "etcd-data", "emptydir-writers",
+	"transactions", "static-pods", "manifests", "virtual-address", "runtime-configuration", "kubelet-runtime", "host-node", "pod-network-configuration",
 }
 
 func TestSteps(t *testing.T) {

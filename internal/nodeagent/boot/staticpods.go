@@ -2,8 +2,10 @@ package boot
 
 import (
 	"context"
+	"errors"
 	"os"
 
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -16,4 +18,14 @@ func (m *Machine) isControlPlane() bool { return m.Node.Role == nodespec.RoleCon
 // start before kubeadm.
 func createManifestsDir(_ context.Context, m *Machine) error {
 	return os.MkdirAll(m.path(manifestsDir), 0o700)
+}
+
+func tidyManifests(_ context.Context, m *Machine) error {
+	err := m.remove(agentapi.Manifest(agentapi.TestPod))
+	for _, pod := range agentapi.ControlPlane {
+		if next := agentapi.NextManifest(pod); m.exists(next) {
+			err = errors.Join(err, os.Rename(m.path(next), m.path(agentapi.Manifest(pod))))
+		}
+	}
+	return err
 }

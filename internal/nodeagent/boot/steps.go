@@ -117,19 +117,24 @@ var Steps = []Step{
 		Run:  preserveEmptyDirs,
 	},
 	{
+		Name: "transactions", Required: true,
+		Why: "after an interrupted swap or local build, the node runs the new binaries or a mix of old and new",
+		Run: rollBackTransactions,
+	},
+	{
 		Name: "static-pods", Required: true, When: (*Machine).isControlPlane,
 		Why: "the kubelet checks only every 20 seconds whether the static pod directory has been created",
 		Run: createManifestsDir,
 	},
 	{
+		Name: "manifests",
+		Why:  "a static pod whose restart was interrupted does not start, and an interrupted test pod does",
+		Run:  tidyManifests,
+	},
+	{
 		Name: "virtual-address", Required: true, When: (*Machine).sharesAddress,
 		Why: "the API's virtual address does not fail over when a control plane dies",
 		Run: shareAddress,
-	},
-	{
-		Name: "runtime-versions", Required: true, When: (*Machine).isSwappingVersions,
-		Why: "after an interrupted swap between versions, the node runs the new version or a mix of both",
-		Run: restoreVersions,
 	},
 	{
 		Name: "runtime-configuration", Required: true,

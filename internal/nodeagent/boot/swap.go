@@ -9,6 +9,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/nodeagent/emptydirs"
 	"github.com/kluster-project/kluster/internal/nodeagent/store"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
@@ -146,10 +147,8 @@ func RestoreRuntime(ctx context.Context, m *Machine) error {
 			m.Log.Warn("cannot stop an unused container runtime cleanly", "error", err)
 		}
 	}
-	if m.isSwappingVersions() {
-		if err := restoreVersions(ctx, m); err != nil {
-			return err
-		}
+	if err := m.rollBack(agentapi.SwapTransaction); err != nil {
+		return err
 	}
 	if err := UseRuntime(ctx, m, recorded, m.Node.OCIRuntime); err != nil {
 		return err

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
 func TestConfigurationFollowsTheInstalledVersion(t *testing.T) {
@@ -41,7 +41,7 @@ func TestConfigurationFollowsTheInstalledVersion(t *testing.T) {
 func TestRestoreStopsTheNewVersionAndPutsBackTheOld(t *testing.T) {
 	const binary = "/usr/local/bin/containerd"
 	m, kernel, _ := swappable(t, "containerd")
-	for link, target := range map[string]string{nodespec.BeforeSwapDir + binary: "old", binary: "new"} {
+	for link, target := range map[string]string{string(agentapi.SwapTransaction) + binary: "old", binary: "new"} {
 		if err := errors.Join(os.MkdirAll(filepath.Dir(m.path(link)), 0o755), os.Symlink(target, m.path(link))); err != nil {
 			t.Fatal(err)
 		}

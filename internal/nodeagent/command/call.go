@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 
 	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/requests"
@@ -18,14 +20,7 @@ var errOtherVersion = errors.New("this agent answers only requests of version " 
 
 // runCall answers one request. A failed step is part of the reply, and does not fail the command.
 func runCall(ctx context.Context, _ *slog.Logger, args []string) error {
-	if !slices.Equal(args, []string{agentapi.Version}) {
-		return errOtherVersion
-	}
-	conf, err := boot.ReadNode("")
-	if err != nil {
-		return err
-	}
-	node, err := requests.New(conf)
+	node, err := openNode(args)
 	if err != nil {
 		return err
 	}
@@ -35,4 +30,26 @@ func runCall(ctx context.Context, _ *slog.Logger, args []string) error {
 		return fmt.Errorf("reading the request: %w", err)
 	}
 	return json.NewEncoder(os.Stdout).Encode(node.Handle(ctx, request))
+}
+
+func runSession(ctx context.Context, _ *slog.Logger, args []string) error {
+	node, err := openNode(args)
+	if err != nil {
+		return err
+	}
+
+	// The rollback must outlive kluster's connection. Child processes would inherit ignored signals.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP, syscall.SIGPIPE)
+	return node.Serve(ctx, os.Stdin, os.Stdout)
+}
+
+func openNode(args []string) (*requests.Node, error) {
+	if !slices.Equal(args, []string{agentapi.Version}) {
+		return nil, errOtherVersion
+	}
+	conf, err := boot.ReadNode("")
+	if err != nil {
+		return nil, err
+	}
+	return requests.New(conf)
 }

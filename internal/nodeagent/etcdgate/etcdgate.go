@@ -9,7 +9,6 @@ package etcdgate
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"net"
 	"os"
 	"time"
@@ -25,18 +24,9 @@ const (
 	metricsPort = "2381"
 	table       = "inet kluster-etcd-gate"
 	pollEvery   = 50 * time.Millisecond
-	// longest ends the refusals in the kernel, so that they cannot outlast a killed agent.
-	longest = 30 * time.Second
+	peerPort    = 2380
+	longest     = 30 * time.Second
 )
-
-const rules = `table %s {
-	set closed { type inet_service; flags timeout; elements = { 2380 timeout %ds } }
-	chain input {
-		type filter hook input priority filter - 1;
-		tcp dport @closed reject with tcp reset
-	}
-}
-`
 
 // IsNeeded reports whether this node's etcd is about to start, and will show when it has passed its check.
 func IsNeeded(ctx context.Context) bool {
@@ -46,7 +36,7 @@ func IsNeeded(ctx context.Context) bool {
 
 // Close refuses connections to the peer port.
 func Close(ctx context.Context) error {
-	return nft.Apply(ctx, nft.Without(table)+fmt.Sprintf(rules, table, int(longest.Seconds())))
+	return nft.Apply(ctx, nft.Refuse(table, peerPort, longest))
 }
 
 // Open waits until the local etcd has passed its check or ctx is done, and then ends the refusals.

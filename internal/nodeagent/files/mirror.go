@@ -17,14 +17,19 @@ func Mirror(from, to string) error {
 	if err != nil {
 		return err
 	}
-	staged := filepath.Join(filepath.Dir(to), ".kluster-new") // the kubelet ignores a hidden manifest
-	if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o755), Remove(staged)); err != nil {
+	return Replace(to, func(staged string) error { return copyEntry(from, staged, info.Mode()) })
+}
+
+// Replace atomically replaces a file or symlink with the one that create puts at another path.
+func Replace(path string, create func(staged string) error) error {
+	staged := filepath.Join(filepath.Dir(path), ".kluster-new") // the kubelet ignores a hidden manifest
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), Remove(staged)); err != nil {
 		return err
 	}
-	if err := copyEntry(from, staged, info.Mode()); err != nil {
+	if err := create(staged); err != nil {
 		return err
 	}
-	return os.Rename(staged, to)
+	return os.Rename(staged, path)
 }
 
 func copyEntry(from, to string, mode fs.FileMode) error {

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Apply passes rules to "nft -f -", which applies them atomically. The error includes nft's output.
@@ -55,4 +56,19 @@ func Set(family string, prefixes []netip.Prefix) string {
 		return ""
 	}
 	return "{ " + strings.Join(words, ", ") + " }"
+}
+
+const refusal = `table %s {
+	set closed { type inet_service; flags timeout; elements = { %d timeout %ds } }
+	chain input {
+		type filter hook input priority filter - 1;
+		tcp dport @closed reject with tcp reset
+	}
+}
+`
+
+// Refuse returns nft input for a table that resets the connections to a port. The kernel ends that after a
+// time, so that it cannot outlast a killed agent.
+func Refuse(table string, port int, longest time.Duration) string {
+	return Without(table) + fmt.Sprintf(refusal, table, port, int(longest.Seconds()))
 }

@@ -5,8 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"slices"
-	"syscall"
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -15,12 +13,12 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/pki"
 )
 
-// controlPlane checks and restarts the node's control plane components.
+// controlPlane checks the node's control plane components.
 type controlPlane struct{ *Node }
 
 const (
 	manifestsDir  = "/etc/kubernetes/manifests"
-	apiServer     = "kube-apiserver"
+	apiServer     = agentapi.APIServer
 	healthTimeout = 5 * time.Second
 )
 
@@ -67,27 +65,4 @@ func (c controlPlane) check(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-func (c controlPlane) restart(ctx context.Context, components []string) error {
-	if slices.Contains(components, agentapi.NetworkAgent) {
-		if err := c.systemctl(ctx, "restart", agentapi.NetworkAgent); err != nil {
-			return err
-		}
-	}
-	return c.withRuntime(ctx, func(ctx context.Context, client criClient) error {
-		all, err := client.containers(ctx, map[string]string{"io.kubernetes.pod.namespace": "kube-system"})
-		old := xslices.Filter(all, func(container agentapi.Container) bool { return slices.Contains(components, container.Name) })
-		if err != nil || len(old) == 0 {
-			return err
-		}
-		// The kubelet backs off if it sees an exited container, but not if the container has vanished. So it
-		// is suspended meanwhile, unless it serves the CRI itself.
-		if !c.Runtime.InKubelet() {
-			isKubelet := func(p process) bool { return p.isComponent("kubelet") }
-			c.signal(syscall.SIGSTOP, isKubelet)
-			defer c.signal(syscall.SIGCONT, isKubelet)
-		}
-		return xslices.Parallel(ctx, old, client.removeContainer)
-	})
 }

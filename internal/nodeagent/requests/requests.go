@@ -28,6 +28,11 @@ type Node struct {
 	Signal func(pid int, signal syscall.Signal) error
 	// Run runs a command, and returns its output.
 	Run func(ctx context.Context, args ...string) (string, error)
+
+	// ownsBuild is true once this process has begun a BuildTransaction.
+	ownsBuild bool
+	// manifests holds the texts that StepFollowManifests has seen.
+	manifests map[string]string
 }
 
 // New returns the real node.
@@ -37,7 +42,9 @@ func New(conf nodespec.Node) (*Node, error) {
 }
 
 func run(ctx context.Context, args ...string) (string, error) {
-	out, err := exec.CommandContext(ctx, args[0], args[1:]...).CombinedOutput()
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.WaitDelay = time.Second // a child of a killed local build may keep its output open
+	out, err := cmd.CombinedOutput()
 	text := strings.TrimSpace(string(out))
 	if err != nil {
 		return "", fmt.Errorf("%s: %w: %s", filepath.Base(args[0]), err, text[max(0, len(text)-300):])

@@ -22,7 +22,11 @@ const (
 	runtimeTimeout = 30 * time.Second
 	// maxMessageSize is the kubelet's limit.
 	maxMessageSize = 16 << 20
+
 	podUIDLabel    = "io.kubernetes.pod.uid"
+	podNameLabel   = "io.kubernetes.pod.name"
+	namespaceLabel = "io.kubernetes.pod.namespace"
+	containerLabel = "io.kubernetes.container.name"
 )
 
 // criClient is a connection to the node's container runtime.
@@ -82,8 +86,8 @@ func (c criClient) containers(ctx context.Context, labels map[string]string) ([]
 	return all, err
 }
 
-func (c criClient) removeContainer(ctx context.Context, container agentapi.Container) error {
-	_, err := c.service.StopContainer(ctx, &runtimeapi.StopContainerRequest{ContainerId: container.ID})
+func (c criClient) removeContainer(ctx context.Context, container agentapi.Container, grace time.Duration) error {
+	_, err := c.service.StopContainer(ctx, &runtimeapi.StopContainerRequest{ContainerId: container.ID, Timeout: int64(grace.Seconds())})
 	if err == nil {
 		_, err = c.service.RemoveContainer(ctx, &runtimeapi.RemoveContainerRequest{ContainerId: container.ID})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/kluster-project/kluster/internal/nodeagent/boot"
 	"github.com/kluster-project/kluster/internal/nodeagent/edits"
 	"github.com/kluster-project/kluster/internal/nodeagent/etcd"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
@@ -55,8 +56,26 @@ func (n *Node) actions(reply *agentapi.Reply) handlers {
 	answer(h, agentapi.StepEtcd, &reply.Etcd, n.callEtcd)
 	handle(h, agentapi.StepStageEtcd, controlPlane{n}.stageEtcd)
 	handle(h, agentapi.StepSwapEtcd, controlPlane{n}.swapEtcd)
-	handle(h, agentapi.StepRestart, controlPlane{n}.restart)
 	handlePlain(h, agentapi.StepCheckControlPlane, controlPlane{n}.check)
+
+	handlePlain(h, agentapi.StepTakeOver, n.takeOver)
+	handle(h, agentapi.StepInstall, n.install)
+	handle(h, agentapi.StepCommit, n.commit)
+	handle(h, agentapi.StepRollBack, n.rollBack)
+	handlePlain(h, agentapi.StepUnstage, n.unstage)
+
+	handle(h, agentapi.StepRestart, n.restart)
+	answerPlain(h, agentapi.StepFollowManifests, &reply.Replaced, n.followManifests)
+	handle(h, agentapi.StepStopBinary, n.stopBinary)
+	answer(h, agentapi.StepAwaitHealthy, &reply.Health, n.awaitHealthy)
+	answer(h, agentapi.StepTryPod, &reply.Health, n.tryPod)
+	answer(h, agentapi.StepTryPlugin, &reply.Health, n.tryPlugin)
+
+	handle(h, agentapi.StepStopRuntime, n.phase(boot.StopRuntime))
+	handle(h, agentapi.StepUseRuntime, n.phase(useRuntime))
+	handle(h, agentapi.StepStartRuntime, n.phase(boot.StartRuntime))
+	handle(h, agentapi.StepRecordRuntime, n.phase(recordRuntime))
+	handlePlain(h, agentapi.StepRestoreRuntime, func(ctx context.Context) error { return boot.RestoreRuntime(ctx, n.machine()) })
 
 	handle(h, agentapi.StepSuspend, podControl{n}.suspend)
 	handle(h, agentapi.StepKill, podControl{n}.kill)
@@ -85,6 +104,8 @@ func (n *Node) queries(reply *agentapi.Reply) handlers {
 	answer(h, agentapi.StepInspect, &reply.Node, n.inspect)
 	answer(h, agentapi.StepInspectRuntime, &reply.Runtime, n.inspectRuntime)
 	answer(h, agentapi.StepMeasure, &reply.Measured, n.measurePods)
+	answer(h, agentapi.StepPID, &reply.PID, n.pidOf)
+	answer(h, agentapi.StepMissingLibraries, &reply.MissingLibraries, n.missingLibraries)
 	answer(h, agentapi.StepVolumes, &reply.Volumes, n.volumes)
 	answerPlain(h, agentapi.StepUnusedSettings, &reply.UnusedSettings, n.unusedSettings)
 	answerPlain(h, agentapi.StepPullSetup, &reply.PullSetup, n.pullSetup)

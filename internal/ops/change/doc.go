@@ -37,7 +37,8 @@
 // /var/lib/kubelet/kluster/change.json, version 1, is on each control plane node, and holds a record. The copy
 // that was written last counts. An empty record stands for none, so that an older copy on a stopped node cannot
 // come back. If a write was cut off, change.json.copy counts instead. The optional "notReady" lists the conditions
-// that were not met before the command, so that the next one does not wait for them.
+// that were not met before the command, so that the next one does not wait for them. An upgrade without the optional
+// "startsPods" starts no test pod.
 //
 // Earlier releases marked a swap with /etc/kluster/changing and before-swap instead. kluster rolls such a
 // node back.

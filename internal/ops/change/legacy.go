@@ -7,7 +7,6 @@ import (
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
-	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 )
 
@@ -28,7 +27,7 @@ func (c *Change) addLegacyMarks(ctx context.Context) {
 // hasLegacyMark ignores errors, because the command itself reports a node that it cannot read.
 func (c *Change) hasLegacyMark(ctx context.Context, n cluster.Node) bool {
 	work, _ := clusterlock.Unfinished(ctx, n)
-	isSwitching, _ := imageparts.IsSwitching(ctx, n)
+	isSwitching, _ := isSwappingVersions(ctx, n)
 	return work == changespec.Swap.Name || isSwitching
 }
 

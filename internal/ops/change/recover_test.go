@@ -21,7 +21,7 @@ import (
 
 const (
 	recordFile = "/var/lib/kubelet/kluster/change.json"
-	restore    = "c-2: kluster-node runtime restore"
+	restore    = "c-2: RestoreRuntime"
 )
 
 // halfSwapped returns a cluster in which a swap was killed during the turn of c-2.
@@ -187,7 +187,7 @@ func TestAFailedRecoveryStopsOnlySwapsAndUpgrades(t *testing.T) {
 		}
 		t.Run(kind.Name, func(t *testing.T) {
 			c := halfSwapped(t)
-			c.Broken = "runtime restore"
+			c.Broken = "RestoreRuntime"
 
 			err := runIdle(t, c, kind)
 

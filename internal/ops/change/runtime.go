@@ -2,6 +2,7 @@ package change
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"time"
 
@@ -18,7 +19,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/addonspec"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
-	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/provider"
 )
 
 // This file has the steps of a runtime swap that its recovery needs too.
@@ -36,7 +37,7 @@ func (c *Change) isSwapPermanent(ctx context.Context, n cluster.Node, change *No
 	if err != nil {
 		return false, err
 	}
-	isSwitching, err := imageparts.IsSwitching(ctx, n)
+	isSwitching, err := isSwappingVersions(ctx, n)
 	if err != nil {
 		return false, err
 	}
@@ -45,6 +46,14 @@ func (c *Change) isSwapPermanent(ctx context.Context, n cluster.Node, change *No
 	hasRuntimes := agentapi.RuntimesOf(conf.Runtime, conf.OCIRuntime) == to.runtimes()
 	hasVersions := maps.Equal(nodeimages.VersionsOf(installed).Only(to.Versions.Products()...), to.Versions)
 	return hasRuntimes && hasVersions && !isSwitching, nil
+}
+
+func isSwappingVersions(ctx context.Context, n cluster.Node) (bool, error) {
+	err := n.Env.Provider.Stat(ctx, n.ID, string(agentapi.SwapTransaction))
+	if errors.Is(err, provider.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // SoftwareOf returns the stored form of a node's runtimes.
@@ -109,7 +118,8 @@ func (c *Change) undoSwap(ctx context.Context, n *drain.Drain, change *NodeChang
 
 // RecordRuntime sets the runtimes that a node starts when it boots or is restored.
 func RecordRuntime(ctx context.Context, n cluster.Node, s Software) error {
-	return n.Run(ctx, nodespec.RuntimeCommand("record", s.Runtime, s.OCIRuntime, s.IsOCIChosen)...)
+	choice := agentapi.Choice{Runtime: s.Runtime, OCIRuntime: s.OCIRuntime, IsOCIChosen: s.IsOCIChosen}
+	return agentclient.Do(ctx, n, agentapi.StepRecordRuntime.With(choice))
 }
 
 // RestoreRuntime starts the runtime that is recorded in a node's configuration, and waits for the node.
@@ -121,7 +131,7 @@ func (c *Change) RestoreRuntime(ctx context.Context, n *drain.Drain, step status
 
 	FreeSockets(ctx, n.Node)
 	started := time.Now()
-	if err := n.Node.Run(ctx, "kluster-node", "runtime", "restore"); err != nil {
+	if err := agentclient.Do(ctx, n.Node, agentapi.StepTakeOver, agentapi.StepRestoreRuntime); err != nil {
 		return err
 	}
 	if err := AwaitRuntime(ctx, n, runtime, started, step); err != nil {

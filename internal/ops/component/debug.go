@@ -2,6 +2,7 @@ package component
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"debug/elf"
 	"errors"
@@ -10,16 +11,19 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -52,7 +56,10 @@ func Debuggable() []string {
 }
 
 // delveSocket is a Unix socket, so that pods cannot connect to Delve.
-const delveSocket = imageparts.StagedDir + "/dlv.sock"
+const delveSocket = agentapi.StagedDir + "/dlv.sock"
+
+// detachTime lets Delve remove its breakpoints.
+const detachTime = 10 * time.Second
 
 // debugger is the state of one Debug call.
 type debugger struct {
@@ -60,7 +67,7 @@ type debugger struct {
 	component component
 	opt       DebugOptions
 	peers     []*node // the other nodes that compete for the component's leader lease
-	changes   []*transaction
+	changed   []*node // the nodes that have a session
 	pid       string
 }
 
@@ -127,12 +134,22 @@ func (d *debugger) choose(ctx context.Context, env *cluster.Env, machines []clus
 	return nil
 }
 
-func (d *debugger) findProcess(ctx context.Context) (err error) {
-	d.pid, err = d.call(ctx, d.function("pid", d.component)...)
-	if err == nil && (d.pid == "" || d.pid == "0") {
-		err = cluster.PreconditionError(fmt.Errorf("%s is not running on %s", d.component.name, d.Name), "find the cause: kluster export logs")
+func (d *debugger) findProcess(ctx context.Context) error {
+	reply, err := agentclient.Call(ctx, d.Node, agentapi.StepPID.With(d.component.daemon()))
+	if err != nil {
+		return err
 	}
-	return err
+	if reply.PID == 0 {
+		return cluster.PreconditionError(fmt.Errorf("%s is not running on %s", d.component.name, d.Name), "find the cause: kluster export logs")
+	}
+	d.pid = strconv.Itoa(reply.PID)
+	return nil
+}
+
+// exec runs a command in the node.
+func (d *debugger) exec(ctx context.Context, cmd provider.Command, args ...string) error {
+	cmd.Args = args
+	return d.Exec(ctx, cmd)
 }
 
 func (d *debugger) checkDebugInfo(ctx context.Context) error {
@@ -182,9 +199,10 @@ func (d *debugger) stageDelve(ctx context.Context) error {
 // static pod without liveness probes, startup probes or leader election. If the component used
 // leader election, its other replicas are stopped.
 func (d *debugger) protect(ctx context.Context) (err error) {
-	c, undo := d.component, [][]string{{"stop_debugger", staged("dlv")}}
+	c := d.component
+	detach := agentapi.StepStopBinary.With(agentapi.StopBinary{Path: staged("dlv"), Grace: detachTime})
 	if !c.static {
-		return d.hold(ctx, d.node, nil, undo)
+		return d.hold(ctx, d.node, nil, detach)
 	}
 	step := d.env.Reporter.Step("Restarting "+c.name+" without probes", 0)
 	defer func() { step.End(err) }()
@@ -199,30 +217,29 @@ func (d *debugger) protect(ctx context.Context) (err error) {
 		return err
 	}
 	for _, peer := range d.peers {
-		if err := d.hold(ctx, peer, []edit{remove(c.manifest())}, nil); err != nil {
+		if err := d.hold(ctx, peer, []agentapi.Edit{agentapi.Remove(agentapi.Manifest(c.name))}); err != nil {
 			return err
 		}
-		if _, err := peer.call(ctx, peer.function("restart", c)...); err != nil {
+		if _, err := peer.session.Call(ctx, c.restartStep()); err != nil {
 			return fmt.Errorf("stopping %s on %s: %w", c.name, peer.Name, err)
 		}
 	}
-	if err := d.hold(ctx, d.node, manifest, append(undo, d.function("restart", c), []string{"allow_api"})); err != nil {
+	if err := d.hold(ctx, d.node, manifest, detach, c.restartStep()); err != nil {
 		return err
 	}
-	if err := d.restart(ctx, c, ""); err != nil {
+	if err := d.inSession(rollbackTimeout/2).restart(ctx, c, ""); err != nil {
 		return err
 	}
 	return d.findProcess(ctx)
 }
 
 // hold edits files in a node for the duration of the debug session.
-func (d *debugger) hold(ctx context.Context, n *node, edits []edit, undo [][]string) error {
+func (d *debugger) hold(ctx context.Context, n *node, edits []agentapi.Edit, undo ...agentapi.Step) error {
 	if err := n.checkMounts(edits); err != nil {
 		return err
 	}
-	change, err := n.begin(ctx, edits, undo)
-	d.changes = append(d.changes, change)
-	return err
+	d.changed = append(d.changed, n)
+	return n.begin(ctx, edits, undo...)
 }
 
 // restore detaches Delve and reverts the changes that were made to the nodes for debugging.
@@ -232,15 +249,15 @@ func (d *debugger) restore(ctx context.Context) (err error) {
 	defer func() { step.End(err) }()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout)
 	defer cancel()
-	for _, change := range slices.Backward(d.changes) {
-		err = errors.Join(err, change.end(ctx))
+	for _, n := range slices.Backward(d.changed) {
+		err = errors.Join(err, n.rollBack(ctx))
 	}
 	if deleted {
 		return nil
 	}
 	d.unstage(ctx)
-	if err == nil && d.component.static && len(d.changes) > 0 {
-		err = d.await(ctx, d.component, "")
+	if err == nil && d.component.static && len(d.changed) > 0 {
+		err = d.afterSession(rollbackTimeout/2).await(ctx, d.component, "")
 	}
 	return err
 }
@@ -254,18 +271,17 @@ func (d *debugger) serve(parent, delve context.Context, listener net.Listener) e
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	context.AfterFunc(ctx, func() { listener.Close() })
-	listening := newOutput()
+	listening := make(firstWrite, 1)
 	go func() {
 		err := d.exec(delve, provider.Command{Stdout: listening}, staged("dlv"), "attach", d.pid,
 			"--headless", "--continue", "--accept-multiclient", "--check-go-version=false", "--listen=unix:"+delveSocket)
-		if err == nil {
-			cancel(errClientQuit)
-		} else {
-			cancel(failure.New("the debugger exited", failure.Output(err.Error())))
+		if failed, ok := errors.AsType[*provider.ExecError](err); ok {
+			err = failure.New("the debugger exited", failure.Output(failed.Output))
 		}
+		cancel(cmp.Or(err, errClientQuit))
 	}()
 	select {
-	case <-listening.started:
+	case <-listening:
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
@@ -287,4 +303,12 @@ func (d *debugger) serve(parent, delve context.Context, listener net.Listener) e
 			_ = d.exec(ctx, provider.Command{Stdin: conn, Stdout: conn}, "socat", "-", "UNIX-CONNECT:"+delveSocket)
 		})
 	}
+}
+
+// firstWrite signals that a command has written output.
+type firstWrite chan struct{}
+
+func (w firstWrite) Write(p []byte) (int, error) {
+	wait.Nudge(w)
+	return len(p), nil
 }

@@ -6,14 +6,15 @@ import (
 	"slices"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
 // planEdits returns the file edits that install or remove the job's binaries and update the node's
 // list of replaced components.
-func (j *job) planEdits(ctx context.Context) ([]edit, error) {
-	var edits []edit
+func (j *job) planEdits(ctx context.Context) ([]agentapi.Edit, error) {
+	var edits []agentapi.Edit
 	record := slices.DeleteFunc(slices.Clone(j.replaced), func(r nodespec.Replacement) bool { return j.has(r.Name) })
 	for _, it := range j.items {
 		patch := unmountPatch
@@ -34,9 +35,10 @@ func (j *job) planEdits(ctx context.Context) ([]edit, error) {
 		}
 	}
 	if len(record) == 0 {
-		return append(edits, remove(nodespec.ReplacedFile)), nil
+		return append(edits, agentapi.Remove(nodespec.ReplacedFile)), nil
 	}
-	return append(edits, write(encode.Indented(nodespec.Replaced{Version: nodespec.ReplacedVersion, Components: record}), nodespec.ReplacedFile)), nil
+	text := encode.Indented(nodespec.Replaced{Version: nodespec.ReplacedVersion, Components: record})
+	return append(edits, agentapi.Write(nodespec.ReplacedFile, text, 0o644)), nil
 }
 
 // result describes the user-supplied binary that the job installs or removes for one component.
@@ -51,29 +53,29 @@ func (j *job) result(it item) Replaced {
 // stock returns the backup path for the component's original binary.
 func (c component) stock() string { return path.Join(stateDir, "stock", c.name) }
 
-func (c component) setEdits(replaced bool) []edit {
-	edits := []edit{{"link", staged(c.name), c.bin()}}
+func (c component) setEdits(replaced bool) []agentapi.Edit {
+	edits := []agentapi.Edit{{Op: agentapi.OpHardLink, From: staged(c.name), Path: c.bin()}}
 	if c.path != "" && !replaced {
-		edits = append(edits, edit{"copy", c.path, c.stock()})
+		edits = append(edits, agentapi.Edit{Op: agentapi.OpCopy, From: c.path, Path: c.stock()})
 	}
 	switch {
 	case c.kind == plugin: // copy, because CNI installer pods overwrite this file and cannot resolve our symlink
-		edits = append(edits, edit{"copy", c.bin(), c.path})
+		edits = append(edits, agentapi.Edit{Op: agentapi.OpCopy, From: c.bin(), Path: c.path})
 	case c.path != "":
-		edits = append(edits, edit{"symlink", c.bin(), c.path})
+		edits = append(edits, agentapi.Edit{Op: agentapi.OpSymlink, From: c.bin(), Path: c.path})
 	case c.handler == nodespec.HandlerOCI:
-		edits = append(edits, edit{"symlink", cri.AllOCI()[0].Shim, cri.AddedOCI(c.name, c.handler).Shim})
+		edits = append(edits, agentapi.Edit{Op: agentapi.OpSymlink, From: cri.AllOCI()[0].Shim, Path: cri.AddedOCI(c.name, c.handler).Shim})
 	}
 	return edits
 }
 
-func (c component) resetEdits() []edit {
-	var edits []edit
+func (c component) resetEdits() []agentapi.Edit {
+	var edits []agentapi.Edit
 	switch {
 	case c.path != "":
-		edits = []edit{{"copy", c.stock(), c.path}, remove(c.stock())}
+		edits = []agentapi.Edit{{Op: agentapi.OpCopy, From: c.stock(), Path: c.path}, agentapi.Remove(c.stock())}
 	case c.handler == nodespec.HandlerOCI:
-		edits = []edit{remove(cri.AddedOCI(c.name, c.handler).Shim)}
+		edits = []agentapi.Edit{agentapi.Remove(cri.AddedOCI(c.name, c.handler).Shim)}
 	}
-	return append(edits, remove(c.bin()))
+	return append(edits, agentapi.Remove(c.bin()))
 }

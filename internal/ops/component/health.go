@@ -7,116 +7,101 @@ import (
 	"time"
 
 	"github.com/kluster-project/kluster/internal/base/failure"
-	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
-	"github.com/kluster-project/kluster/internal/spec/nodespec"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
-
-const (
-	// settleTime is how long a process must stay healthy. The kubelet, for example, serves /healthz
-	// before it has finished starting.
-	settleTime = time.Second
-	// codeFailed is the exit status of a health check that failed permanently.
-	codeFailed = 3
-)
-
-// subject returns the argument that identifies a component to health.sh: a systemd unit, CNI plugin
-// path, runtime handler or container name.
-func (n *node) subject(c component) string {
-	switch {
-	case c.kind == unit:
-		return c.unit
-	case c.kind == plugin:
-		return c.path
-	case c.kind == runtime && (c.unit != "" || !n.runtime.SupportsRuntimeClasses):
-		return "" // the default handler
-	}
-	return c.name
-}
-
-func (n *node) function(verb string, c component, args ...string) []string {
-	return append([]string{verb + "_" + string(c.kind), n.subject(c)}, args...)
-}
 
 // isProcess reports whether the component is long-running: a systemd service or a pod.
 func (c component) isProcess() bool { return c.kind == unit || c.kind == pod }
 
+func (c component) daemon() agentapi.Daemon {
+	if c.kind == unit {
+		return agentapi.Daemon{Unit: c.unit}
+	}
+	return agentapi.Daemon{Container: c.name}
+}
+
+func (c component) restartStep() agentapi.Step {
+	if c.kind == unit {
+		return agentapi.StepRestart.With(agentapi.Restart{Units: []string{c.unit}})
+	}
+	return agentapi.StepRestart.With(agentapi.Restart{Containers: []string{c.name}})
+}
+
 // runtimeComponent returns the node's container runtime as a component that can be restarted.
 func (n *node) runtimeComponent() component {
-	return component{name: n.runtime.Name, kind: unit, unit: n.runtime.Unit(), health: criHealth}
+	return component{name: n.runtime.Name, kind: unit, unit: n.runtime.Unit()}
 }
 
-// reconfigure returns the command that rewrites the container runtime's configuration.
-func (n *node) reconfigure() []string {
-	return nodespec.RuntimeCommand("use", n.runtime.Name, n.NodeConf.OCIRuntime, n.NodeConf.IsOCIChosen)
+// reconfigure returns the step that rewrites the container runtime's configuration.
+func (n *node) reconfigure() agentapi.Step {
+	return agentapi.StepUseRuntime.With(agentapi.Choice{Runtime: n.runtime.Name, OCIRuntime: n.NodeConf.OCIRuntime, IsOCIChosen: n.NodeConf.IsOCIChosen})
 }
 
-// restart restarts a component and waits until it is healthy. OCI runtimes, shims and CNI plugins
-// need no restart, so they only get the health check.
-func (n *node) restart(ctx context.Context, c component, binary string) error {
-	if c.isProcess() {
-		if _, err := n.call(ctx, n.function("restart", c)...); err != nil {
-			return fmt.Errorf("restarting %s: %w", c.name, err)
-		}
+// checker restarts and checks the components of a node.
+type checker struct {
+	// call is the session's Call, or a single request after the session has ended.
+	call    func(context.Context, ...agentapi.Step) (agentapi.Reply, error)
+	timeout time.Duration
+}
+
+func (n *node) inSession(timeout time.Duration) checker { return checker{n.session.Call, timeout} }
+
+func (n *node) afterSession(timeout time.Duration) checker {
+	call := func(ctx context.Context, request ...agentapi.Step) (agentapi.Reply, error) {
+		return agentclient.Call(ctx, n.Node, request...)
 	}
-	return n.await(ctx, c, binary)
+	return checker{call, timeout}
 }
 
-// await waits until a component is healthy and, if a binary path is given, is running that binary.
-// On failure, the error includes the component's last log lines.
-func (n *node) await(ctx context.Context, c component, binary string) error {
-	if err := n.poll(ctx, c, binary); err != nil || c.name != "etcd" {
+// restart restarts a daemon, and waits until it is healthy.
+func (k checker) restart(ctx context.Context, c component, binary string) error {
+	if _, err := k.call(ctx, c.restartStep()); err != nil {
+		return fmt.Errorf("restarting %s: %w", c.name, err)
+	}
+	return k.await(ctx, c, binary)
+}
+
+// await waits until a daemon is healthy and, if a binary is given, runs that binary.
+func (k checker) await(ctx context.Context, c component, binary string) error {
+	if err := k.poll(ctx, c, binary); err != nil || c.name != agentapi.EtcdServer {
 		return err
 	}
 	// Wait for the API server to reconnect to etcd. If the API server crashed while etcd was down,
 	// restart it instead of waiting out CrashLoopBackOff.
-	err := n.poll(ctx, apiServer, "")
+	err := k.poll(ctx, apiServer, "")
 	if err != nil && ctx.Err() == nil {
-		return n.restart(ctx, apiServer, "")
+		return k.restart(ctx, apiServer, "")
 	}
 	return err
 }
 
-func (n *node) poll(ctx context.Context, c component, binary string) error {
-	var healthy string // the PID
-	var since time.Time
-	var last error
-	for {
-		pid, err := n.call(ctx, n.function("check", c, append([]string{binary}, c.health...)...)...)
-		failed, isScript := errors.AsType[*scriptError](err)
-		switch {
-		case ctx.Err() != nil:
-			if last == nil {
-				last = errNoAnswer
-			}
-			return n.unhealthy(ctx, c, fmt.Errorf("%w (%w)", last, context.Cause(ctx)))
-		case err == nil && (!c.isProcess() || pid == healthy && time.Since(since) >= settleTime):
-			return nil
-		case err == nil && pid != healthy:
-			healthy, since = pid, time.Now()
-			wait.For(ctx, settleTime)
-		case err != nil && (!isScript || failed.code == codeFailed):
-			return n.unhealthy(ctx, c, err)
-		default:
-			healthy, last = "", err
-			wait.For(ctx, apicall.PollEvery)
-		}
-	}
+func (k checker) poll(ctx context.Context, c component, binary string) error {
+	return k.check(ctx, c.name, agentapi.StepAwaitHealthy.With(agentapi.AwaitHealthy{Daemon: c.daemon(), Binary: binary, URL: c.health, Timeout: k.timeout}))
 }
 
-var errNoAnswer = errors.New("no response to the health check")
+// check runs a step whose result is a Health. The error has the component's last log lines.
+func (k checker) check(ctx context.Context, name string, step agentapi.Step) error {
+	reply, err := k.call(ctx, step)
+	if err != nil || reply.Health.Problem == "" {
+		return err
+	}
 
-func (n *node) unhealthy(ctx context.Context, c component, why error) error {
+	why := errors.New(reply.Health.Problem)
+	if reply.Health.TimedOut {
+		why = fmt.Errorf("%w (%w)", why, cluster.ChangeTimeoutError(k.timeout))
+	}
+	err = unhealthy(name, why)
+	if reply.Health.Log != "" {
+		return failure.With(err, failure.Output(reply.Health.Log))
+	}
+	return err
+}
+
+func unhealthy(name string, why error) error {
 	if errors.Is(why, failure.ErrInterrupted) {
 		return failure.ErrInterrupted
 	}
-	err := fmt.Errorf("%s is not healthy: %w", c.name, why)
-	if !c.isProcess() {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.InspectTimeout)
-	defer cancel()
-	lines, _ := n.call(ctx, n.function("logs", c)...) // there may be no log
-	return failure.With(err, failure.Output(lines))
+	return fmt.Errorf("%s is not healthy: %w", name, why)
 }

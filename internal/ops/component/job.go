@@ -28,12 +28,13 @@ type item struct {
 // job changes the components of one node. It changes all of them or none.
 type job struct {
 	*node
-	opt         Options
-	items       []item
-	edits       []edit
-	client      kubernetes.Interface
-	transaction *transaction
-	kept        error // health check failures that Options.NoRollback tolerated
+	opt    Options
+	items  []item
+	edits  []agentapi.Edit
+	client kubernetes.Interface
+	// failedBefore names the components whose test pod did not start before the change.
+	failedBefore []string
+	kept         error // health check failures that Options.NoRollback tolerated
 }
 
 // rollbackTimeout limits a rollback, including the wait for the components to become healthy.
@@ -80,6 +81,7 @@ func (j *job) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 func plan() []steps.Step[*job] {
 	return []steps.Step[*job]{
 		{Name: "patch kube-proxy", When: (*job).installsProxy, Limit: (*job).limit, Run: steps.Quiet((*job).prepareProxy)},
+		{Name: "test pod", Run: steps.Quiet((*job).tryOldBinaries)},
 		{Name: "switch", Limit: (*job).limit, Run: steps.Quiet((*job).begin), Undo: (*job).rollBack},
 		{Name: "restart", Title: "Checking health", Run: steps.Quiet((*job).restartAll)},
 		{Name: "commit", Run: steps.Quiet((*job).commit), NoReturn: true},
@@ -95,7 +97,7 @@ func (j *job) run(ctx context.Context) (err error) {
 	whole := j.env.Reporter.Step(j.title(), 0)
 	defer func() { whole.End(err) }()
 	back := steps.Back{Title: "Rolling back", Time: rollbackTimeout, Untouched: "the node was not changed", Undone: "the node was rolled back"}
-	if err = steps.Run(ctx, j, whole, back, plan()); j.transaction == nil {
+	if err = steps.Run(ctx, j, whole, back, plan()); j.session == nil {
 		j.unstage(ctx)
 	}
 	if err == nil && j.kept != nil {
@@ -123,11 +125,12 @@ func (j *job) stage(ctx context.Context) error {
 		if it.binary.loader == "" {
 			continue
 		}
-		missing, err := j.call(ctx, "missing_libraries", staged(it.name), it.binary.loader)
+		binary := agentapi.DynamicBinary{Path: staged(it.name), Loader: it.binary.loader}
+		reply, err := agentclient.Call(ctx, j.Node, agentapi.StepMissingLibraries.With(binary))
 		if err != nil {
 			return err
 		}
-		if missing != "" {
+		if missing := strings.Join(reply.MissingLibraries, "\n"); missing != "" {
 			return &cluster.InputError{Err: failure.With(fmt.Errorf("%s needs shared libraries that the node does not have", it.binary.Path),
 				failure.Output(missing), failure.Hint("link it statically, or install the libraries in the node"))}
 		}
@@ -158,50 +161,74 @@ func (j *job) changesHandlers() bool {
 	})
 }
 
-func (j *job) begin(ctx context.Context) (err error) {
-	var undo [][]string
-	for _, it := range j.items {
-		undo = append(undo, []string{"signal", "KILL", staged(it.name)}) // the new binary may be hung
+// affected returns the components to restart or check, in that order.
+func (j *job) affected() []item {
+	items := j.running()
+	if !j.changesHandlers() {
+		return items
+	}
+	items = slices.DeleteFunc(items, func(it item) bool { return it.handler != "" && it.binary == nil })
+	return slices.Insert(items, 0, item{component: j.runtimeComponent()})
+}
+
+func (j *job) begin(ctx context.Context) error {
+	var undo agentapi.Request
+	for _, it := range j.items { // the new binary may be hung
+		undo = append(undo, agentapi.StepStopBinary.With(agentapi.StopBinary{Path: staged(it.name)}))
 	}
 	if j.changesHandlers() {
-		undo = append(undo, j.reconfigure(), j.function("restart", j.runtimeComponent()))
+		undo = append(undo, j.reconfigure())
 	}
-	for _, it := range j.running() {
+	for _, it := range j.affected() {
 		if it.isProcess() {
-			undo = append(undo, j.function("restart", it.component))
+			undo = append(undo, it.restartStep())
 		}
 	}
-	j.transaction, err = j.node.begin(ctx, j.edits, append(undo, []string{"allow_api"}, []string{"remove_probes"}))
-	return err
+	return j.node.begin(ctx, j.edits, undo...)
 }
 
 func (j *job) restartAll(ctx context.Context) error {
-	items := j.running()
+	// The agent applies the timeout. This one is for a node that hangs.
+	limit := time.Duration(len(j.affected())) * (2*j.opt.Timeout + rollbackTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, cluster.ChangeTimeoutError(limit))
+	defer cancel()
+
 	if j.changesHandlers() {
-		if _, err := j.call(ctx, j.reconfigure()...); err != nil {
+		if _, err := j.session.Call(ctx, j.reconfigure()); err != nil {
 			return fmt.Errorf("configuring %s: %w", j.runtime.Name, err)
 		}
-		items = slices.DeleteFunc(items, func(it item) bool { return it.handler != "" && it.binary == nil })
-		items = slices.Insert(items, 0, item{component: j.runtimeComponent()})
 	}
-	for _, it := range items {
-		var binary string
-		if it.binary != nil {
-			binary = it.bin()
-		}
-		limited, cancel := j.limit(ctx)
-		err := j.restart(limited, it.component, binary)
-		if err == nil && it.binary != nil {
-			err = j.tryNetwork(limited, it.component)
-		}
-		cancel()
-		if err != nil && j.opt.NoRollback && ctx.Err() == nil {
-			j.kept = errors.Join(j.kept, err)
-			_, err = j.call(ctx, "finish_restart", it.name) // the restart may have timed out halfway
-		}
-		if err != nil {
+	for _, it := range j.affected() {
+		err := j.verify(ctx, it)
+		if err != nil && (!j.opt.NoRollback || ctx.Err() != nil) {
 			return err
 		}
+		j.kept = errors.Join(j.kept, err)
+	}
+	return nil
+}
+
+// verify puts a component into use, and checks that it works.
+func (j *job) verify(ctx context.Context, it item) (err error) {
+	var binary string
+	if it.binary != nil {
+		binary = it.bin()
+	}
+	checker := j.inSession(j.opt.Timeout)
+	switch {
+	case it.isProcess():
+		err = checker.restart(ctx, it.component, binary)
+	case it.kind == plugin:
+		err = checker.check(ctx, it.name, agentapi.StepTryPlugin.With(agentapi.TryPlugin{Path: it.path, Timeout: j.opt.Timeout}))
+	}
+
+	switch {
+	case err != nil:
+		return err
+	case it.startsPods():
+		return j.tryPod(ctx, it.component)
+	case it.binary != nil:
+		return j.tryNetwork(ctx, it.component)
 	}
 	return nil
 }
@@ -209,7 +236,7 @@ func (j *job) restartAll(ctx context.Context) error {
 func (j *job) commit(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), rollbackTimeout) // ignore Ctrl-C, so that the commit's outcome is known
 	defer cancel()
-	return j.transaction.commit(ctx)
+	return j.node.commit(ctx)
 }
 
 // updateCheckpoints keeps "kluster reset" from undoing the change.
@@ -217,7 +244,7 @@ func (j *job) updateCheckpoints(ctx context.Context) error {
 	var paths []string
 	for _, it := range j.items {
 		if it.static {
-			paths = append(paths, it.manifest())
+			paths = append(paths, agentapi.Manifest(it.name))
 		}
 	}
 	if len(paths) == 0 {
@@ -228,16 +255,13 @@ func (j *job) updateCheckpoints(ctx context.Context) error {
 
 // rollBack restores the previous binaries and waits until they are healthy.
 func (j *job) rollBack(ctx context.Context) error {
-	if j.transaction == nil {
+	if j.session == nil {
 		return nil
 	}
-	err := j.transaction.end(ctx)
-	if err == nil && j.changesHandlers() {
-		err = j.await(ctx, j.runtimeComponent(), "")
-	}
-	for _, it := range j.running() {
+	err := j.node.rollBack(ctx)
+	for _, it := range j.affected() {
 		if err == nil && it.isProcess() {
-			err = j.await(ctx, it.component, "")
+			err = j.afterSession(rollbackTimeout/2).await(ctx, it.component, "")
 		}
 	}
 	return err

@@ -20,6 +20,8 @@ import (
 var probeMeta = metav1.ObjectMeta{GenerateName: "kluster-probe-", Labels: ownership.Labels()}
 
 func (j *job) tryNetwork(ctx context.Context, c component) (err error) {
+	ctx, cancel := j.limit(ctx)
+	defer cancel()
 	switch {
 	case c.kind == plugin:
 		err = j.tryPlugins(ctx)
@@ -27,7 +29,7 @@ func (j *job) tryNetwork(ctx context.Context, c component) (err error) {
 		err = j.tryProxy(ctx)
 	}
 	if err != nil {
-		return j.unhealthy(ctx, c, err)
+		return unhealthy(c.name, err)
 	}
 	return nil
 }

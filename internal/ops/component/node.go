@@ -2,33 +2,20 @@ package component
 
 import (
 	"context"
-	_ "embed" // for the scripts
-	"errors"
 	"fmt"
 	"path"
 	"slices"
-	"strings"
-
-	"al.essio.dev/pkg/shellescape"
 
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
-	"github.com/kluster-project/kluster/internal/ops/imageparts"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
 )
 
-var (
-	//go:embed node.sh
-	nodeScript string
-	//go:embed health.sh
-	healthScript string
-
-	stateDir = path.Dir(nodespec.ReplacedBin)
-	// variables holds the environment variables that node.sh requires.
-	variables = []string{"pending=" + stateDir + "/pending", "staged=" + imageparts.StagedDir, "units=/etc/systemd/system", "lock=/run/kluster-component"}
-)
+var stateDir = path.Dir(nodespec.ReplacedBin)
 
 // node is a running node and the user-supplied binaries that are installed in it.
 type node struct {
@@ -36,6 +23,8 @@ type node struct {
 	env      *cluster.Env
 	runtime  cri.Runtime
 	replaced []nodespec.Replacement
+	// session is nil until a transaction begins.
+	session *agentclient.Session
 }
 
 // openNodes returns the named nodes (default: all), control planes first. The caller must hold the
@@ -62,7 +51,7 @@ func openNodes(ctx context.Context, env *cluster.Env, machines []cluster.Node, n
 }
 
 func (n *node) open(ctx context.Context) (err error) {
-	if _, err = n.call(ctx, "settle"); err != nil {
+	if err := n.settle(ctx); err != nil {
 		return err
 	}
 	if n.NodeConf, err = n.Config(ctx); err != nil {
@@ -87,38 +76,9 @@ func (n *node) replacement(name string) (r nodespec.Replacement, ok bool) {
 	return n.replaced[i], true
 }
 
-// scriptError holds the exit status and stderr of a shell command that failed in the node.
-type scriptError struct {
-	code   int
-	output string
-}
-
-func (e *scriptError) Error() string {
-	if e.output == "" {
-		return fmt.Sprintf("exit status %d", e.code)
-	}
-	return e.output
-}
-
-// call runs a function of node.sh or health.sh, and returns its output.
-func (n *node) call(ctx context.Context, words ...string) (string, error) {
-	var out strings.Builder
-	err := n.exec(ctx, provider.Command{Stdout: &out}, words...)
-	return strings.TrimSpace(out.String()), err
-}
-
-func (n *node) exec(ctx context.Context, cmd provider.Command, words ...string) error {
-	var stderr strings.Builder
-	cmd.Args, cmd.Stderr = []string{"bash", "-c", cluster.SetUmask + `eval "$SCRIPT"`}, &stderr
-	cmd.Env = append(slices.Clone(variables), "SCRIPT=unset SCRIPT\n"+nodeScript+healthScript+shellescape.QuoteCommand(words))
-	err := n.Exec(ctx, cmd)
-	if failed, ok := errors.AsType[*provider.ExecError](err); ok {
-		return &scriptError{failed.Code, strings.TrimSpace(stderr.String())}
-	}
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return err
+// settle rolls back what was never committed, and makes the node boot with an agent that does so too.
+func (n *node) settle(ctx context.Context) error {
+	return agentclient.Do(ctx, n.Node, agentapi.StepTakeOver, agentapi.StepRollBack.With(agentapi.BuildTransaction), agentapi.StepUnstage)
 }
 
 // unstage removes the binaries that were copied to the node but not installed. It ignores errors,
@@ -126,7 +86,7 @@ func (n *node) exec(ctx context.Context, cmd provider.Command, words ...string) 
 func (n *node) unstage(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.InspectTimeout)
 	defer cancel()
-	_, _ = n.call(ctx, "settle")
+	_ = agentclient.Do(ctx, n.Node, agentapi.StepUnstage)
 }
 
-func staged(name string) string { return path.Join(imageparts.StagedDir, name) }
+func staged(name string) string { return path.Join(agentapi.StagedDir, name) }

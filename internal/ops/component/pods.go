@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"path"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/kube/apicall"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -39,24 +39,21 @@ const (
 	debugPatch = `{"spec": {"containers": [{"name": %q, "command": %s, "livenessProbe": null, "startupProbe": null}]}}`
 )
 
-func (c component) manifest() string { return path.Join("/etc/kubernetes/manifests", c.name+".yaml") }
-
-// patchManifest returns file edits that patch a static pod and append flags to its command. The new
-// manifest is hidden from the kubelet until restart_pod in health.sh moves it into place.
-func (n *node) patchManifest(ctx context.Context, c component, patch string, flags ...string) ([]edit, error) {
-	old, err := n.ReadFile(ctx, c.manifest())
+// patchManifest returns file edits that patch a static pod and append flags to its command, from its next restart on.
+func (n *node) patchManifest(ctx context.Context, c component, patch string, flags ...string) ([]agentapi.Edit, error) {
+	manifest := agentapi.Manifest(c.name)
+	old, err := n.ReadFile(ctx, manifest)
 	var text []byte
 	if err == nil {
 		text, err = patched(old, c.name, patch, flags)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("patching %s: %w", c.manifest(), err)
+		return nil, fmt.Errorf("patching %s: %w", manifest, err)
 	}
 	if bytes.Equal(text, old) {
 		return nil, nil
 	}
-	next := path.Join(path.Dir(c.manifest()), "."+c.name+".next")
-	return []edit{{"keep", "-", c.manifest()}, {"copy", c.manifest(), next}, write(text, next)}, nil // the copy sets the mode
+	return []agentapi.Edit{{Op: agentapi.OpSave, Path: manifest}, agentapi.Write(agentapi.NextManifest(c.name), text, 0o600)}, nil
 }
 
 // patched applies a strategic merge patch to a pod manifest. It patches the raw JSON, because

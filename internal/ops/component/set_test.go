@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -84,7 +85,7 @@ func TestMountedFilesAreNotChanged(t *testing.T) {
 
 func TestTheStockBinaryIsSavedOnlyOnce(t *testing.T) {
 	c, _ := componentOf(nodespec.Replacement{Name: "runc"})
-	saves := func(e edit) bool { return e.path == c.stock() }
+	saves := func(e agentapi.Edit) bool { return e.Path == c.stock() }
 	if !slices.ContainsFunc(c.setEdits(false), saves) || slices.ContainsFunc(c.setEdits(true), saves) {
 		t.Errorf("first: %v, later: %v", c.setEdits(false), c.setEdits(true))
 	}

@@ -1,9 +1,9 @@
 // Package component replaces binaries in running nodes with local builds, and attaches a debugger
 // to them.
 //
-// "kluster component set" sends local binaries as package imageparts does. A script in the node then backs up
-// the files, switches them, and waits for the word "commit" on its stdin. If stdin closes or stays silent for
-// a minute, the script restores the files. "kluster component debug" uses the same script and never commits.
+// "kluster component set" sends local binaries as package imageparts does, and installs them in a session with
+// the node's agent. The agent rolls the node back unless the session commits. "kluster component debug" uses
+// such a session too, and never commits.
 package component
 
 import (
@@ -16,12 +16,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
-// kind is how a component runs, for example as a pod or a systemd unit. health.sh has separate
-// functions for each kind, such as check_pod.
+// kind is how a component runs, for example as a pod or a systemd unit.
 type kind string
 
 const (
@@ -40,8 +40,8 @@ type component struct {
 	path string
 	// unit is the systemd service that runs the binary. For a shim, it is containerd's service.
 	unit string
-	// health is the health check command for a systemd service or pod.
-	health []string
+	// health is the health endpoint of the kubelet or a pod.
+	health string
 	// static is true for a static pod. elected is true if the component uses leader election.
 	static, elected bool
 	// handler is set only for a runtime installed with "kluster component add".
@@ -54,22 +54,14 @@ const (
 	kubeProxy      = "kube-proxy"
 )
 
-var criHealth = []string{"crictl", "version"}
-
-func get(url string) []string {
-	return []string{"curl", "--silent", "--show-error", "--fail-with-body", "--insecure", "--noproxy", "*", "--max-time", "2", url}
-}
-
-var apiServer = component{name: "kube-apiserver", kind: pod, static: true, health: []string{
-	"kubectl", "--kubeconfig", nodespec.AdminConf, "--server", "https://127.0.0.1:6443", "--request-timeout", "2s", "get", "--raw", "/readyz",
-}}
+var apiServer = component{name: agentapi.APIServer, kind: pod, static: true}
 
 // table lists the built-in components in restart order, with dependencies first.
 var table = []component{
-	{name: "containerd", kind: unit, path: "/usr/local/bin/containerd", unit: containerdUnit, health: criHealth},
-	{name: "crio", kind: unit, path: "/usr/local/bin/crio", unit: "crio.service", health: criHealth},
-	{name: "dockerd", kind: unit, path: "/usr/local/bin/dockerd", unit: cri.DockerUnit, health: criHealth},
-	{name: "cri-dockerd", kind: unit, path: "/usr/local/bin/cri-dockerd", unit: cri.CRIDockerUnit, health: criHealth},
+	{name: "containerd", kind: unit, path: "/usr/local/bin/containerd", unit: containerdUnit},
+	{name: "crio", kind: unit, path: "/usr/local/bin/crio", unit: "crio.service"},
+	{name: "dockerd", kind: unit, path: "/usr/local/bin/dockerd", unit: cri.DockerUnit},
+	{name: "cri-dockerd", kind: unit, path: "/usr/local/bin/cri-dockerd", unit: cri.CRIDockerUnit},
 	{name: "containerd-shim-runc-v2", kind: runtime, path: "/usr/local/bin/containerd-shim-runc-v2", unit: containerdUnit},
 	{name: "runc", kind: runtime, path: "/usr/local/sbin/runc"},
 	{name: "crun", kind: runtime, path: "/usr/bin/crun"},
@@ -78,12 +70,12 @@ var table = []component{
 	{name: "loopback", kind: plugin, path: "/opt/cni/bin/loopback"},
 	{name: "portmap", kind: plugin, path: "/opt/cni/bin/portmap"},
 	{name: "ptp", kind: plugin, path: "/opt/cni/bin/ptp"},
-	{name: "kubelet", kind: unit, path: "/usr/bin/kubelet", unit: kubeletUnit, health: get("http://localhost:10248/healthz")},
-	{name: "etcd", kind: pod, static: true, health: get("http://localhost:2381/health")},
+	{name: "kubelet", kind: unit, path: "/usr/bin/kubelet", unit: kubeletUnit, health: "http://localhost:10248/healthz"},
+	{name: "etcd", kind: pod, static: true, health: "http://localhost:2381/health"},
 	apiServer,
-	{name: "kube-controller-manager", kind: pod, static: true, elected: true, health: get("https://localhost:10257/healthz")},
-	{name: "kube-scheduler", kind: pod, static: true, elected: true, health: get("https://localhost:10259/healthz")},
-	{name: kubeProxy, kind: pod, health: get("http://localhost:10256/healthz")},
+	{name: "kube-controller-manager", kind: pod, static: true, elected: true, health: "https://localhost:10257/healthz"},
+	{name: "kube-scheduler", kind: pod, static: true, elected: true, health: "https://localhost:10259/healthz"},
+	{name: kubeProxy, kind: pod, health: "http://localhost:10256/healthz"},
 }
 
 // Names returns the names of the built-in components that can be replaced.

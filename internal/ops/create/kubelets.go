@@ -9,9 +9,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	nodeimage "github.com/kluster-project/kluster/node-image"
 )
@@ -74,14 +76,15 @@ func startKubeletsOf(ctx context.Context, b *provision.Rendered, version string,
 		return comp != nil && comp.Layer == kubeletLayer
 	}
 	for _, n := range nodes {
-		if err := imageparts.Replace(ctx, n, parts); err != nil {
+		install := agentapi.Install{Transaction: agentapi.UpgradeTransaction, Layers: imageparts.Dirs(parts)}
+		if err := agentclient.Do(ctx, n, agentapi.StepInstall.With(install), agentapi.StepCommit.With(install.Transaction)); err != nil {
 			return err
 		}
 		installed, err := imageparts.Manifest(ctx, n)
 		if err != nil {
 			return err
 		}
-		if err := imageparts.Keep(ctx, n, imageparts.With(installed, parts.Manifest, isReplaced)); err != nil {
+		if err := imageparts.WriteManifest(ctx, n, imageparts.With(installed, parts.Manifest, isReplaced)); err != nil {
 			return err
 		}
 		if err := b.StartKubelet(ctx, n); err != nil {

@@ -16,9 +16,11 @@ import (
 	"github.com/kluster-project/kluster/internal/base/failure"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle/certs"
 	"github.com/kluster-project/kluster/internal/ops/outcome"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/provider"
 )
@@ -86,12 +88,18 @@ func TestRenewalRestartsTheKubeletsLastAndWaitsForThem(t *testing.T) {
 		var restarted []string
 		inner := w.Fake.Handle
 		w.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+			answer := func(r agentapi.Request) agentapi.Reply {
+				if clustertest.ArgsOf(r, agentapi.StepRestart) != nil {
+					restarted = append(restarted, "control plane")
+				}
+				return agentapi.Reply{}
+			}
 			switch {
 			case n.Name != "c-control-plane-1":
+			case clustertest.AnswerAgent(cmd, answer):
+				return 0
 			case slices.Contains(cmd.Args, "try-restart"):
 				restarted = append(restarted, "kubelet")
-			case strings.Contains(fmt.Sprint(cmd.Args, cmd.Env), "stop --timeout"):
-				restarted = append(restarted, "control plane")
 			}
 			return inner(ctx, n, cmd)
 		}

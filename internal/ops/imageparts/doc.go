@@ -7,11 +7,6 @@
 // required layers, once for all nodes. Each node unpacks them under /var/lib/kubelet/kluster, links to the
 // new files, and records them in /etc/kluster/manifest.json.
 //
-// A swap between versions replaces those links and the manifest, and keeps the old ones in
-// /var/lib/kubelet/kluster/before-swap until it commits. The agent puts them back if the node boots or is
-// rolled back before then. A node of an earlier release first gets kluster's current agent, because its own
-// would replace the user's configuration at each boot.
-//
 // Nodes run Debian 12, unlike kind's, so that existing clusters can run the binaries that a runtime swap
 // installs. "nft" comes from Debian 13, because Debian 12's "nft" crashes when it lists nftables sets that a
 // newer "nft", such as kube-proxy's, has created.

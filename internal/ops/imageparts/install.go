@@ -27,7 +27,7 @@ func Install(ctx context.Context, env *cluster.Env, title string, parts *nodeima
 	return send(ctx, env, title, source{parts.Layers, parts.Read}, to, (*node).withoutOwn, (*node).activate)
 }
 
-// Unpack copies image layers into nodes; call Replace to start using their binaries. Unlike
+// Unpack copies image layers into nodes; agentapi.StepInstall starts using their binaries. Unlike
 // Install, Unpack also copies layers that the node's image already has, because the node's original
 // binaries may have been replaced.
 func Unpack(ctx context.Context, env *cluster.Env, title string, parts *nodeimages.Parts, nodes ...cluster.Node) error {

@@ -128,7 +128,7 @@ func (l *lab) run(ctx context.Context, _ provider.Node, cmd provider.Command) in
 	}
 	args := slices.Clone(cmd.Args)
 	for i, arg := range args {
-		if strings.HasPrefix(arg, partsDir) {
+		if strings.HasPrefix(arg, filepath.Dir(layersDir)) {
 			args[i] = l.root + arg
 		}
 	}
@@ -207,36 +207,20 @@ func TestNodeGetsMissingLayers(t *testing.T) {
 	}
 }
 
-func TestBinariesAreReplacedAndRestored(t *testing.T) {
+func TestUnpackLeavesTheBinariesAlone(t *testing.T) {
 	l := newLab(t)
 	if err := Unpack(t.Context(), l.env, "others", l.parts, l.node); err != nil {
 		t.Fatal(err)
 	}
+
 	l.check(t, before)
-	finds := func(want string) {
-		t.Helper()
-		if got := l.files(t)["/usr/local/bin/containerd"]; got != want {
-			t.Errorf("the node finds %q", got)
-		}
+	dirs := Dirs(l.parts)
+	hasBinary := func(dir string) bool {
+		_, err := os.Stat(l.root + dir + l.root + common + "/containerd")
+		return err == nil
 	}
-	for range 2 { // the second call simulates a retry after kluster was killed
-		if err := Replace(t.Context(), l.node, l.parts); err != nil {
-			t.Fatal(err)
-		}
-		finds("another")
-	}
-	for range 2 {
-		if err := Restore(t.Context(), l.node); err != nil {
-			t.Fatal(err)
-		}
-		finds("the node's own")
-	}
-	if err := errors.Join(Replace(t.Context(), l.node, l.parts), Keep(t.Context(), l.node, l.parts.Manifest), Restore(t.Context(), l.node)); err != nil {
-		t.Error(err)
-	}
-	finds("another")
-	if now, err := Manifest(t.Context(), l.node); err != nil || cmp.Diff(l.parts.Manifest, now) != "" {
-		t.Errorf("%+v, %v", now, err)
+	if !slices.ContainsFunc(dirs, hasBinary) {
+		t.Errorf("got no containerd in %q, want the layer that the node's image has too", dirs)
 	}
 }
 

@@ -39,6 +39,7 @@ func With(installed, from nodespec.Manifest, match func(component string) bool) 
 	return installed
 }
 
-func writeManifest(ctx context.Context, n cluster.Node, installed nodespec.Manifest) error {
+// WriteManifest records what is installed in a node.
+func WriteManifest(ctx context.Context, n cluster.Node, installed nodespec.Manifest) error {
 	return n.PutFiles(ctx, nodespec.File{Path: nodespec.ManifestFile, Mode: 0o644, Data: encode.JSON(installed)})
 }

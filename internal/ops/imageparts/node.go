@@ -12,17 +12,16 @@ import (
 	"strings"
 
 	"github.com/kluster-project/kluster/internal/base/status"
+	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/provider"
 )
 
 const (
-	// partsDir holds the image layers copied into a running node. It is on a volume, so container
-	// runtimes can mount overlay file systems on top of it.
-	partsDir   = "/var/lib/kubelet/kluster"
-	layersDir  = partsDir + "/layers"
-	volumesDir = partsDir + "/volumes"
+	layersDir  = agentapi.LayersDir
+	volumesDir = "/var/lib/kubelet/kluster/volumes"
 )
 
 // Scripts that run inside nodes.
@@ -46,10 +45,13 @@ type node struct {
 	has    []string           // directory names of the layers already unpacked
 }
 
-// layerDir returns the directory that a layer is unpacked into.
-func layerDir(l nodeimages.Layer) string {
-	return path.Join(layersDir, strings.TrimPrefix(l.DiffID, "sha256:"))
-}
+// Dir returns the directory that the layer with a diff ID is unpacked into.
+func Dir(diffID string) string { return path.Join(layersDir, strings.TrimPrefix(diffID, "sha256:")) }
+
+// Dirs returns the directories that Unpack has filled, for agentapi.Install.
+func Dirs(parts *nodeimages.Parts) []string { return xslices.Map(parts.Layers, layerDir) }
+
+func layerDir(l nodeimages.Layer) string { return Dir(l.DiffID) }
 
 // withoutOwn filters n.layers, dropping the layers that the node's image already contains.
 func (n *node) withoutOwn(context.Context) error {
@@ -100,7 +102,7 @@ func (n *node) activate(ctx context.Context) error {
 			return err
 		}
 	}
-	return writeManifest(ctx, n.Node, n.Installed)
+	return WriteManifest(ctx, n.Node, n.Installed)
 }
 
 func (n *node) run(ctx context.Context, script string, args ...string) error {

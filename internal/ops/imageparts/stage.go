@@ -4,15 +4,12 @@ import (
 	"archive/tar"
 	"context"
 	"io"
+	"path"
 
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
-
-const stagedLayer = "staged"
-
-// StagedDir is the directory that Stage copies files into.
-const StagedDir = layersDir + "/" + stagedLayer
 
 // File is an executable on the host.
 type File struct {
@@ -20,9 +17,9 @@ type File struct {
 	Content *io.SectionReader
 }
 
-// Stage copies executables into StagedDir, which must not exist. The caller removes the directory.
+// Stage copies executables into agentapi.StagedDir, which must not exist. The caller removes the directory.
 func Stage(ctx context.Context, title string, n cluster.Node, files ...File) error {
-	layer := nodeimages.Layer{DiffID: stagedLayer}
+	layer := nodeimages.Layer{DiffID: path.Base(agentapi.StagedDir)}
 	for _, f := range files {
 		layer.Size += f.Content.Size()
 	}

@@ -72,7 +72,7 @@ func TestStartUndoesTheKilledSwapOfAnEarlierReleaseEvenWithoutACordon(t *testing
 	}
 	err := life(l.Env, Start)(t.Context())
 	mark, _ := l.Fake.ReadFile("c-2", clusterlock.ChangingFile)
-	if err != nil || len(mark) > 0 || !slices.Contains(l.Seen(), "c-2: kluster-node runtime restore") {
+	if err != nil || len(mark) > 0 || !slices.Contains(l.Seen(), "c-2: RestoreRuntime") {
 		t.Errorf("got the mark %q, the commands %q and the error %v, want a restore and no mark", mark, l.Seen(), err)
 	}
 }
@@ -83,7 +83,7 @@ func (s *living) runsKubelet(node string) bool {
 		switch strings.TrimPrefix(line, node+": ") {
 		case "systemctl stop kubelet":
 			return false
-		case "systemctl start kubelet", "kluster-node runtime restore":
+		case "systemctl start kubelet", "RestoreRuntime":
 			return true
 		}
 	}

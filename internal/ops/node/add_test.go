@@ -25,6 +25,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/provision"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/addrplan"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/spec/pki"
 	"github.com/kluster-project/kluster/provider"
@@ -171,6 +172,10 @@ func TestControlPlanesAreAdded(t *testing.T) {
 		if err := g.Fake.WriteFile("c-control-plane-1", nodespec.ReadyFile, []byte("id")); err != nil {
 			t.Fatal(err)
 		}
+		scheduler := []byte("spec: {containers: [{command: [kube-scheduler, --leader-elect=false]}]}")
+		if err := g.Fake.WriteFile("c-control-plane-1", agentapi.Manifest(agentapi.Scheduler), scheduler); err != nil {
+			t.Fatal(err)
+		}
 		key := g.file("c-control-plane-1", pki.Dir+"/ca.key")
 		added, err := g.add(t.Context(), AddOptions{Role: nodespec.RoleControlPlane, Count: 2})
 		if err != nil {
@@ -207,8 +212,11 @@ func TestControlPlanesAreAdded(t *testing.T) {
 				t.Errorf("no %q in\n%s", want, commands)
 			}
 		}
-		if elected := strings.Index(commands, "plane-1: sh -ec flag=--leader-elect"); elected < 0 || elected > strings.Index(commands, "plane-2:") {
+		if elected := strings.Index(commands, "plane-1: restart [kube-scheduler]"); elected < 0 || elected > strings.Index(commands, "plane-2:") {
 			t.Errorf("no election before others join:\n%s", commands)
+		}
+		if got := g.file("c-control-plane-1", agentapi.NextManifest(agentapi.Scheduler)); !strings.Contains(got, "--leader-elect=true") {
+			t.Errorf("got the scheduler's manifest %q, want leader election", got)
 		}
 		if strings.Index(commands, "plane-2: kluster-node await") > strings.Index(commands, "plane-3: kluster-node await") {
 			t.Error("they do not join in turn")

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -82,18 +81,6 @@ func TestCrashesOfRemove(t *testing.T) {
 				}, nodes)
 			})
 		})
-	}
-}
-
-func TestElectionIsAwaitedOnlyOfTheControlPlane(t *testing.T) {
-	for line, want := range map[string]bool{
-		"kube-scheduler --bind-address=127.0.0.1 --leader-elect=false": true,
-		"kube-controller-manager --leader-elect=true":                  false,
-		"/manager --leader-elect=false":                                false,
-	} {
-		if got := regexp.MustCompile(electionOff).MatchString(line); got != want {
-			t.Errorf("%s: matches is %v", line, got)
-		}
 	}
 }
 

@@ -183,6 +183,11 @@ func (g *growing) nodeObjects(a ktesting.Action) (bool, runtime.Object, error) {
 // handle simulates a command that runs on a node.
 func (g *growing) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
 	answer := func(r agentapi.Request) agentapi.Reply {
+		if restart := clustertest.ArgsOf(r, agentapi.StepRestart); restart != nil {
+			g.mu.Lock()
+			g.commands = append(g.commands, fmt.Sprint(n.Name, ": restart ", restart.Containers))
+			g.mu.Unlock()
+		}
 		return g.answerEtcd(ctx, n, clustertest.ArgsOf(r, agentapi.StepEtcd))
 	}
 	if clustertest.AnswerAgent(cmd, answer) || clustertest.AnswerQuery(n, cmd) {

@@ -5,14 +5,18 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
 // awaitControlPlane waits until the node's control plane pods are Ready. A kubelet of another minor
@@ -47,4 +51,29 @@ func (n *Node) checkControlPlane(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// followManifests restarts each static pod whose manifest kubeadm replaces, until the returned function is called.
+// Errors are ignored, because the kubelet restarts those pods too, 10 to 45 seconds later.
+func (n *Node) followManifests(ctx context.Context) (end func()) {
+	session := agentclient.Open(ctx, n.drain.Node)
+	following, stop := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for {
+			reply, err := session.Call(following, agentapi.StepFollowManifests)
+			if err != nil || reply.Replaced == "" {
+				return
+			}
+			ready.ReleaseLeases(ctx, n.drain.Cluster, n.drain.Node, time.Now(), reply.Replaced)
+		}
+	})
+
+	return func() {
+		stop()
+		running.Wait()
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
+		defer cancel()
+		_ = session.Close(ctx)
+	}
 }

@@ -18,10 +18,9 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
-	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
-	"github.com/kluster-project/kluster/internal/spec/cri"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -38,6 +37,8 @@ type Plan struct {
 	// Layers holds the diff IDs of the unpacked binaries.
 	Layers []string `json:"layers"`
 	Images []string `json:"images"`
+	// StartsPods is true if the old kubelet has started a test pod.
+	StartsPods bool `json:"startsPods,omitempty"`
 	// Manifest describes the node after the upgrade.
 	Manifest nodespec.Manifest `json:"manifest"`
 }
@@ -68,6 +69,7 @@ func Steps() []steps.Step[*Node] {
 		// cluster-wide configuration.
 		{Name: "kubeadm", Title: "Running kubeadm upgrade", Run: steps.Quiet((*Node).upgrade)},
 		{Name: "kubelet", Run: steps.Quiet((*Node).startNewKubelet)},
+		{Name: "test pod", Title: "Starting a test pod", When: (*Node).startedPodBefore, Run: steps.Quiet((*Node).verify)},
 		{Name: "readiness", Title: "Waiting for the node", Run: (*Node).await},
 	}
 }
@@ -83,7 +85,7 @@ func Commit() []steps.Step[*Node] {
 // RestoreKubelet starts the kubelet that a control plane node had before a failed upgrade, and waits for its API
 // server. After a reboot, the API is down if the new kubelet does not start.
 func RestoreKubelet(ctx context.Context, n cluster.Node) error {
-	if err := imageparts.Restore(ctx, n); err != nil {
+	if err := restoreBinaries(ctx, n); err != nil {
 		return err
 	}
 	if err := n.Run(ctx, "systemctl", "restart", "kubelet"); err != nil {
@@ -135,9 +137,20 @@ func (n *Node) useAnyAPIServer(ctx context.Context) error {
 	return n.drain.Node.Run(ctx, "systemctl", "restart", "kubelet")
 }
 
+// replace also makes the node boot with an agent that knows which feature gates the new kubelet has.
 func (n *Node) replace(ctx context.Context) error {
-	layers := xslices.Map(n.plan.Layers, func(id string) nodeimages.Layer { return nodeimages.Layer{DiffID: id} })
-	return imageparts.Replace(ctx, n.drain.Node, &nodeimages.Parts{Layers: layers})
+	install := agentapi.Install{Transaction: agentapi.UpgradeTransaction, Layers: xslices.Map(n.plan.Layers, imageparts.Dir)}
+	return agentclient.Do(ctx, n.drain.Node, agentapi.StepTakeOver, agentapi.StepInstall.With(install))
+}
+
+func restoreBinaries(ctx context.Context, n cluster.Node) error {
+	return agentclient.Do(ctx, n, agentapi.StepRollBack.With(agentapi.UpgradeTransaction))
+}
+
+func (n *Node) startedPodBefore() bool { return n.plan.StartsPods }
+
+func (n *Node) verify(ctx context.Context) error {
+	return agentclient.VerifyPod(ctx, n.drain.Node, agentapi.TryPod{ByKubelet: true})
 }
 
 func (n *Node) takesClusterBack() bool { return n.plan.First && n.plan.isWayBack() }
@@ -179,11 +192,7 @@ func (n *Node) kubeadm(ctx context.Context, to string, back bool) error {
 	}
 
 	if n.drain.Node.IsControlPlane() && !conf.KubeadmDefaults {
-		runtime, err := cri.Get(conf.Runtime)
-		if err != nil {
-			return err
-		}
-		end := n.drain.HurryStaticPods(ctx, runtime)
+		end := n.followManifests(ctx)
 		defer end()
 	}
 	return n.drain.Node.Run(ctx, append([]string{"flock", "/run/kluster-upgrade"}, command...)...)
@@ -210,11 +219,6 @@ func (n *Node) setFeatureGates(ctx context.Context, version string) error {
 	text, err := runtime.KubeletDropIn(version)
 	if err != nil {
 		return err
-	}
-	if runtime.HasExpiredGates(version) { // the agent writes the gates again when the node boots
-		if err := agentclient.TakeOver(ctx, n.drain.Node); err != nil {
-			return err
-		}
 	}
 	if text == nil {
 		return n.drain.Node.Run(ctx, "rm", "-f", nodespec.RuntimeDropIn)
@@ -245,7 +249,7 @@ func (n *Node) awaitVersion(ctx context.Context, step status.Step, version strin
 // rollBack restores the previous version on the node and in the cluster-wide configuration. etcd is
 // not downgraded, because an older version may not be able to read the data.
 func (n *Node) rollBack(ctx context.Context) error {
-	if err := imageparts.Restore(ctx, n.drain.Node); err != nil {
+	if err := restoreBinaries(ctx, n.drain.Node); err != nil {
 		return err
 	}
 	// The kubelet is restarted twice: before kubeadm, which needs it to start the static pods, and
@@ -276,5 +280,8 @@ func (n *Node) pinImages(ctx context.Context) error {
 }
 
 func (n *Node) record(ctx context.Context) error {
-	return imageparts.Keep(ctx, n.drain.Node, n.plan.Manifest)
+	if err := agentclient.Do(ctx, n.drain.Node, agentapi.StepCommit.With(agentapi.UpgradeTransaction)); err != nil {
+		return err
+	}
+	return imageparts.WriteManifest(ctx, n.drain.Node, n.plan.Manifest)
 }

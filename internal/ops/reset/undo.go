@@ -198,10 +198,19 @@ func (r *reset) startComponents(ctx context.Context, names ...string) error {
 	defer cancel()
 	names = xslices.Filter(names, r.stopped.components.Has)
 	r.stopped.components.Delete(names...)
+	restart := agentapi.Restart{AreSuspended: true}
+	for _, name := range names {
+		if name == agentapi.NetworkAgent {
+			restart.Units = append(restart.Units, name)
+		} else {
+			restart.Containers = append(restart.Containers, name)
+		}
+	}
+
 	return r.target.onNodes(ctx, func(n apiservers.Member) agentapi.Request {
 		if len(names) == 0 || !n.IsControlPlane() {
 			return nil
 		}
-		return agentapi.Request{agentapi.StepRestart.With(names)}
+		return agentapi.Request{agentapi.StepRestart.With(restart)}
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -15,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/ops/load/runtimestore"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -35,11 +37,6 @@ func (s *swap) needsInstall() bool {
 }
 
 func (s *swap) needsDonor() bool { return s.needsInstall() || s.changesVersions() }
-
-// needsAgent reports whether the node's agent might configure the new software as an earlier release did.
-func (s *swap) needsAgent() bool {
-	return s.isDue() && (!s.installed.KeepsEdits || s.to.HasExpiredGates(cluster.KubeletOf(s.installed)))
-}
 
 // donor describes the node image to copy software from. It has the node's current Kubernetes version.
 func (s *swap) donor() nodeimages.Options {
@@ -137,7 +134,7 @@ func installRuntime(ctx context.Context, env *cluster.Env, swaps []*swap, from d
 	}
 
 	err := xslices.Parallel(ctx, swaps, func(ctx context.Context, s *swap) error {
-		return steps.InOrder(ctx, s.replaceAgent, s.shareStock)
+		return steps.InOrder(ctx, s.prepareNode, s.shareStock)
 	})
 	if err != nil {
 		return fmt.Errorf("%w; running workloads were not affected", err)
@@ -173,18 +170,18 @@ func installFrom(ctx context.Context, env *cluster.Env, donor *nodeimages.Parts,
 	return imageparts.Install(ctx, env, first.to.Name, added, to...)
 }
 
-// replaceAgent gives the node kluster's agent, which stays if the swap is rolled back.
-func (s *swap) replaceAgent(ctx context.Context) error {
-	if !s.needsAgent() {
+// prepareNode makes the node boot with the agent that configures its runtime, also if the swap is rolled back. It
+// then tries the old runtime.
+func (s *swap) prepareNode(ctx context.Context) error {
+	if !s.isDue() {
 		return nil
 	}
-	if err := agentclient.TakeOver(ctx, s.node); err != nil {
+	if err := agentclient.Do(ctx, s.node, agentapi.StepTakeOver); err != nil {
 		return err
 	}
-	s.installed.ConfiguresVersions = true
-	s.installed.KeepsUserConfig = true
-	s.installed.KeepsEdits = true
-	return imageparts.Keep(ctx, s.node, s.installed)
+	problem, err := agentclient.TryPod(ctx, s.node, agentapi.TryPod{})
+	s.startsPods = problem == ""
+	return err
 }
 
 // shareStock gives a runtime that came without preloaded images those of the node.
@@ -235,9 +232,13 @@ func withChosen(installed, from nodespec.Manifest, products []string) cri.Versio
 func (s *swap) switchVersions(ctx context.Context) error {
 	now := imageparts.With(s.installed, s.binaries.Manifest, s.isIn(s.replacedDirs()))
 	now.ChosenVersions = withChosen(s.installed, s.binaries.Manifest, s.replaced)
-	return imageparts.Switch(ctx, s.node, s.binaries, s.installed, now)
+	return agentclient.Do(ctx, s.node, agentapi.StepInstall.With(agentapi.Install{
+		Transaction: agentapi.SwapTransaction,
+		Layers:      imageparts.Dirs(s.binaries),
+		Edits:       []agentapi.Edit{agentapi.Write(nodespec.ManifestFile, encode.JSON(now), 0o644)},
+	}))
 }
 
 func (s *swap) keepVersions(ctx context.Context) error {
-	return imageparts.Commit(ctx, s.node)
+	return agentclient.Do(ctx, s.node, agentapi.StepCommit.With(agentapi.SwapTransaction))
 }

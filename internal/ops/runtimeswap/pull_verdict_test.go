@@ -64,6 +64,7 @@ func withShop(t *testing.T, a *registryAgent) *swapping {
 	next := s.Fake.Handle
 	s.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 		answer := func(request agentapi.Request) agentapi.Reply {
+			s.Answer(ctx, n, request)
 			runtime, _ := s.Env.Attach(n).Runtime(ctx)
 			return a.answer(n.Name, runtime.Name, request)
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,9 +13,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/kluster-project/kluster/internal/base/encode"
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
-	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/clusterlock"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
@@ -33,20 +32,20 @@ import (
 type migration struct {
 	*swapping
 	t *testing.T
-	// isSwitching is true while the node has nodespec.BeforeSwapDir.
-	isSwitching bool
-	followed    []agentapi.Swap
+	// saved is the node's manifest before a pending transaction, or nil.
+	saved    *nodespec.Manifest
+	followed []agentapi.Swap
 }
 
-// switchingProvider hides nodespec.BeforeSwapDir, because the fake cannot remove files.
+// switchingProvider shows the directory of a pending transaction.
 type switchingProvider struct {
 	provider.Provider
 	m *migration
 }
 
 func (p switchingProvider) Stat(ctx context.Context, id, file string) error {
-	if file == nodespec.BeforeSwapDir && !p.m.isSwitching {
-		return provider.ErrNotFound
+	if file == string(agentapi.SwapTransaction) && p.m.saved != nil {
+		return nil
 	}
 	return p.Provider.Stat(ctx, id, file)
 }
@@ -57,10 +56,12 @@ func newMigration(t *testing.T) *migration {
 	m.Env.Provider = switchingProvider{m.Env.Provider, m}
 	others := m.Fake.Handle
 	m.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
-		if slices.Equal(cmd.Args, agentclient.Command) && clustertest.AnswerAgent(cmd, m.answer) {
+		if clustertest.AnswerAgent(cmd, func(r agentapi.Request) agentapi.Reply { return m.answer(ctx, n, r) }) {
 			return 0
 		}
-		m.simulate(strings.Join(cmd.Args, " "))
+		if strings.Join(cmd.Args, " ") == "systemctl start kubelet" {
+			m.must(m.Client.Tracker().Update(apicall.Pods, m.pod(), "x"))
+		}
 		return others(ctx, n, cmd)
 	}
 
@@ -76,31 +77,29 @@ func (m *migration) must(err error) {
 	}
 }
 
-func (m *migration) answer(r agentapi.Request) agentapi.Reply {
-	if follow := clustertest.ArgsOf(r, agentapi.StepFollowSwap); follow != nil {
+func (m *migration) answer(ctx context.Context, n provider.Node, r agentapi.Request) agentapi.Reply {
+	switch follow := clustertest.ArgsOf(r, agentapi.StepFollowSwap); {
+	case follow != nil:
 		m.followed = append(m.followed, follow.Swap)
-	}
-	return agentapi.Reply{Config: agentapi.Config{Saved: map[string]agentapi.SavedConfig{"created": {Swaps: m.followed}}}}
-}
-
-func (m *migration) simulate(line string) {
-	switch {
-	case strings.Contains(line, nodespec.BeforeSwapDir):
-		m.isSwitching = strings.Contains(line, "# Puts links")
-	case line == "kluster-node runtime restore":
+	case clustertest.ArgsOf(r, agentapi.StepInstall) != nil:
+		m.saved = new(m.installed(m.t))
+	case clustertest.ArgsOf(r, agentapi.StepCommit) != nil:
+		m.saved = nil
+	case clustertest.HasStep(r, agentapi.StepRestoreRuntime):
 		m.boot()
-	case line == "systemctl start kubelet":
-		m.must(m.Client.Tracker().Update(apicall.Pods, m.pod(), "x"))
 	}
+
+	reply := m.Answer(ctx, n, r)
+	reply.Config = agentapi.Config{Saved: map[string]agentapi.SavedConfig{"created": {Swaps: m.followed}}}
+	return reply
 }
 
 // boot undoes a switch of versions that is not committed, as the agent does.
 func (m *migration) boot() {
-	if m.isSwitching {
-		old, err := m.Fake.ReadFile("c-1", nodespec.BeforeSwapDir+nodespec.ManifestFile)
-		m.must(errors.Join(err, m.Fake.WriteFile("c-1", nodespec.ManifestFile, old)))
+	if m.saved != nil {
+		m.must(m.Fake.WriteFile("c-1", nodespec.ManifestFile, encode.JSON(m.saved)))
 	}
-	m.isSwitching = false
+	m.saved = nil
 }
 
 func (m *migration) version() string { return nodeimages.VersionsOf(m.installed(m.t))[cri.Containerd] }

@@ -12,12 +12,11 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/cri"
-	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
-// act runs a "kluster-node runtime" subcommand in the node.
-func (s *swap) act(ctx context.Context, name string, c cri.Choice) error {
-	return s.node.Run(ctx, nodespec.RuntimeCommand(name, c.Name, c.OCI.Name, c.IsOCIChosen)...)
+// act runs a phase of the swap in the node.
+func (s *swap) act(ctx context.Context, phase agentapi.Kind[agentapi.Choice], c cri.Choice) error {
+	return agentclient.Do(ctx, s.node, phase.With(agentapi.Choice{Runtime: c.Name, OCIRuntime: c.OCI.Name, IsOCIChosen: c.IsOCIChosen}))
 }
 
 func (s *swap) stopKubelet(ctx context.Context) error {
@@ -28,7 +27,7 @@ func (s *swap) stopRuntime(ctx context.Context) error {
 	if err := s.drain.StopContainers(ctx, s.from.Runtime); err != nil {
 		return err
 	}
-	if err := s.act(ctx, "stop", s.from); err != nil {
+	if err := s.act(ctx, agentapi.StepStopRuntime, s.from); err != nil {
 		return err
 	}
 	s.cluster.Workloads.RestartedAt(s.node.Name, time.Now())
@@ -36,7 +35,7 @@ func (s *swap) stopRuntime(ctx context.Context) error {
 }
 
 func (s *swap) configure(ctx context.Context) error {
-	if err := s.act(ctx, "use", s.to); err != nil {
+	if err := s.act(ctx, agentapi.StepUseRuntime, s.to); err != nil {
 		return err
 	}
 	if s.to.StateDirConfig == nil {
@@ -52,7 +51,13 @@ func (s *swap) configure(ctx context.Context) error {
 
 func (s *swap) startRuntime(ctx context.Context) error {
 	change.FreeSockets(ctx, s.node)
-	return s.act(ctx, "start", s.to)
+	return s.act(ctx, agentapi.StepStartRuntime, s.to)
+}
+
+func (s *swap) startedPodBefore() bool { return s.startsPods }
+
+func (s *swap) verify(ctx context.Context) error {
+	return agentclient.VerifyPod(ctx, s.node, agentapi.TryPod{Runtime: s.to.Name})
 }
 
 // readOCI asks the new runtime for its default OCI runtime, which must be the chosen one.

@@ -87,6 +87,8 @@ type swap struct {
 	started   time.Time          // when the kubelet was last started
 	before    change.SwapDetails // the node before the swap
 
+	// startsPods is true if the old runtime has started a test pod.
+	startsPods bool
 	// These hold the keys of pulls: those that worked with the old runtime, and those that an earlier swap has lost.
 	pulledBefore, lostBefore []string
 	// oldResults holds what the old runtime has answered.
@@ -128,6 +130,7 @@ func (s *swap) turn() change.Turn[*swap] {
 			{Name: "configuration", Run: steps.Quiet((*swap).configure)},
 			{Name: "runtime start", Title: "Starting the new runtime", Run: steps.Quiet((*swap).startRuntime)},
 			{Name: "images", Title: "Copying images", Run: (*swap).copyImages},
+			{Name: "test pod", Title: "Starting a test pod", When: (*swap).startedPodBefore, Run: steps.Quiet((*swap).verify)},
 			{Name: "kubelet start", Run: steps.Quiet((*swap).startKubelet)},
 			{Name: "OCI runtime", Run: steps.Quiet((*swap).readOCI)},
 			{Name: "readiness", Title: "Waiting for the node", Run: (*swap).waitNew},

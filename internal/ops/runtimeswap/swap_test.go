@@ -25,8 +25,10 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
 	"github.com/kluster-project/kluster/internal/ops/workload"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
+	"github.com/kluster-project/kluster/provider"
 )
 
 type swapping struct{ *clustertest.Cluster }
@@ -89,13 +91,13 @@ func TestSwapOfANode(t *testing.T) {
 		"c-lb: /usr/local/bin/kluster-node balancer",
 		"c-2: systemctl stop kubelet",
 		"c-2: crictl --runtime-endpoint unix:///run/containerd/containerd.sock --timeout=2m stop --timeout 1 abc",
-		"c-2: kluster-node runtime stop containerd runc", "c-2: kluster-node runtime use cri-o crun chosen",
+		"c-2: StopRuntime containerd runc", "c-2: UseRuntime cri-o crun chosen",
 		"c-2: readlink -f /var/lib/containers/storage",
 		"c-2: rmdir /run/containerd/containerd.sock /run/nri/nri.sock /run/docker.sock /run/cri-dockerd.sock /run/crio/crio.sock",
-		"c-2: kluster-node runtime start cri-o crun chosen", "c-2: systemctl start kubelet",
+		"c-2: StartRuntime cri-o crun chosen", "c-2: systemctl start kubelet",
 		"c-2: kubectl --kubeconfig /etc/kubernetes/admin.conf --server https://127.0.0.1:6443 get --raw /readyz",
 		"c-lb: /usr/local/bin/kluster-node balancer",
-		"c-2: kluster-node runtime record cri-o crun chosen",
+		"c-2: RecordRuntime cri-o crun chosen",
 	}, s.Commands); diff != "" {
 		t.Error(diff)
 	}
@@ -202,7 +204,7 @@ func TestSwapLeavesACordonAlone(t *testing.T) {
 }
 
 func TestSwapRollsBack(t *testing.T) {
-	for _, broken := range []string{"stop kubelet", "runtime stop", "runtime use", "runtime start", "start kubelet", "runtime record cri-o"} {
+	for _, broken := range []string{"stop kubelet", "StopRuntime", "UseRuntime", "StartRuntime", "start kubelet", "RecordRuntime cri-o"} {
 		t.Run(broken, func(t *testing.T) {
 			s := newSwapping(t, clustertest.ThreeControlPlanes)
 			before := s.state(t)
@@ -226,7 +228,7 @@ func TestSwapRollsBack(t *testing.T) {
 }
 
 func TestInterruptedSwapRollsBack(t *testing.T) {
-	for _, hung := range []string{"runtime stop", "runtime start", "get --raw /readyz"} {
+	for _, hung := range []string{"StopRuntime", "StartRuntime", "get --raw /readyz"} {
 		t.Run(hung, func(t *testing.T) {
 			s := newSwapping(t, clustertest.ThreeControlPlanes)
 			s.Hung = hung
@@ -251,7 +253,7 @@ func TestInterruptedSwapRollsBack(t *testing.T) {
 
 func TestStartRepeatsAFailedRollback(t *testing.T) {
 	s := newSwapping(t, clustertest.ThreeControlPlanes)
-	s.Broken = "runtime" // both ways
+	s.Broken = "Runtime" // both ways
 	_, err := s.swap(t.Context(), Options{Runtime: "cri-o"})
 	if hints := strings.Join(failure.Hints(err), "\n"); !strings.Contains(hints, "kluster start c") {
 		t.Errorf("got the error %v with the hints %q, want a hint to run kluster start", err, hints)
@@ -375,4 +377,30 @@ func TestPodsOnOtherNodesWithTheNewRuntimeAreTested(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestARuntimeThatStartsNoPodIsRolledBackUnlessTheOldOneFailedToo(t *testing.T) {
+	for want, podless := range map[string][]string{
+		"no pod starts; the node was rolled back to containerd with runc": {"cri-o"},
+		"<nil>": {"containerd", "cri-o"},
+	} {
+		s := newSwapping(t, clustertest.ThreeControlPlanes)
+		others := s.Fake.Handle
+		s.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+			answer := func(r agentapi.Request) agentapi.Reply {
+				if clustertest.ArgsOf(r, agentapi.StepTryPod) != nil && slices.Contains(podless, s.Uses[n.Name]) {
+					return agentapi.Reply{Health: agentapi.Health{Problem: "no pod starts"}}
+				}
+				return s.Answer(ctx, n, r)
+			}
+			if clustertest.AnswerAgent(cmd, answer) {
+				return 0
+			}
+			return others(ctx, n, cmd)
+		}
+
+		if _, err := s.swap(t.Context(), Options{Nodes: []string{"c-2"}, Runtime: "cri-o"}); !strings.HasSuffix(fmt.Sprint(err), want) {
+			t.Errorf("without pods on %q: got %v, want %s", podless, err, want)
+		}
+	}
 }

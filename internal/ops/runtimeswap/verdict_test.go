@@ -38,7 +38,7 @@ func (s *swapping) answer(kind string, reply func(agentapi.Request) agentapi.Rep
 			if len(request) == 1 && request[0].Kind == kind {
 				return reply(request)
 			}
-			return clustertest.AnswerEtcd(ctx, s.Provider, request)
+			return s.Answer(ctx, n, request)
 		}
 		if clustertest.AnswerAgent(cmd, answer) {
 			return 0

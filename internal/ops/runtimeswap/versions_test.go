@@ -138,28 +138,12 @@ func TestSwapOfAnEarlierReleasesNodeDownAndUp(t *testing.T) {
 			t.Fatalf("to %s: %v", step.to, err)
 		}
 		want := imageWith(step.want)
-		want.KeepsUserConfig = true
-		want.KeepsEdits = true
+		want.ConfiguresVersions = false
 		if diff := cmp.Diff(want, s.installed(t)); diff != "" {
 			t.Errorf("the node's software after the swap to %s (-want +got):\n%s", step.to, diff)
 		}
 		if got := strings.Join(done[0].LostDefaults, "; "); !strings.Contains(got, step.wantLost) {
 			t.Errorf("to %s: got the lost defaults %q, want %q", step.to, got, step.wantLost)
-		}
-	}
-}
-
-func TestOnlyExpiredGatesNeedTheCurrentAgent(t *testing.T) {
-	for kubernetes, want := range map[string]bool{"v1.37.3": false, "v1.38.0": true} {
-		to, err := Options{Runtime: cri.CRIDockerd}.target()
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := &swap{target: to, installed: nodespec.Manifest{Kubernetes: kubernetes, KeepsEdits: true}}
-		s.setChoices(choiceOf(t, cri.Containerd, ""))
-
-		if got := s.needsAgent(); got != want {
-			t.Errorf("%s: got %t, want %t", kubernetes, got, want)
 		}
 	}
 }

@@ -7,10 +7,12 @@ import (
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/nodeimages"
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/nodeupgrade"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
@@ -24,6 +26,8 @@ type node struct {
 	parts     *parts
 	// hasFailed is true if an upgrade has failed half way. An upgrade to from then takes the node back.
 	hasFailed bool
+	// startsPods is true if the node's kubelet has started a test pod.
+	startsPods bool
 }
 
 func (n *node) due() bool { return n.hasFailed || nodeupgrade.IsDue(n.installed, n.opt.To) }
@@ -38,6 +42,15 @@ func (n *node) prepareWayBack(ctx context.Context, c *change.Change) error {
 	return steps.Do(ctx, c.Reporter, "old kubelet", "Starting the kubelet of "+n.from, func(ctx context.Context, _ status.Step) error {
 		return nodeupgrade.RestoreKubelet(ctx, n.drain.Node)
 	})
+}
+
+// oldKubeletTimeout is short, because a kubelet that is known to fail only turns off the later test.
+const oldKubeletTimeout = 20 * time.Second
+
+func (n *node) tryOldKubelet(ctx context.Context) error {
+	problem, err := agentclient.TryPod(ctx, n.drain.Node, agentapi.TryPod{ByKubelet: true, Timeout: oldKubeletTimeout})
+	n.startsPods = problem == ""
+	return err
 }
 
 // rollbackTimeout limits a rollback. It is long because kubeadm waits for each static pod.
@@ -70,7 +83,7 @@ func (n *node) turn() change.Turn[*nodeupgrade.Node] {
 
 func (n *node) plan() nodeupgrade.Plan {
 	return nodeupgrade.Plan{
-		From: n.from, To: n.opt.To, First: n.first, Manifest: n.parts.addTo(n.installed),
+		From: n.from, To: n.opt.To, First: n.first, StartsPods: n.startsPods, Manifest: n.parts.addTo(n.installed),
 		Layers: xslices.Map(n.parts.binaries.Layers, func(l nodeimages.Layer) string { return l.DiffID }),
 		Images: xslices.Map(n.parts.images.Images(), func(img nodespec.ImageRecord) string { return img.Ref }),
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/ops/change"
@@ -107,7 +109,7 @@ func (r *run) upgradeAll(ctx context.Context, c *change.Change) error {
 		return err
 	}
 	if len(due) > 0 {
-		if err := r.parts.distribute(ctx, nodes); err != nil {
+		if err := r.prepareNodes(ctx, nodes); err != nil {
 			return fmt.Errorf("%w; running workloads were not affected", err)
 		}
 	}
@@ -118,6 +120,16 @@ func (r *run) upgradeAll(ctx context.Context, c *change.Change) error {
 		r.done = append(r.done, nodes[i].result(c.Recovered(), duration))
 	}
 	return err
+}
+
+// prepareNodes copies the new version into the nodes, and meanwhile tries their kubelets.
+func (r *run) prepareNodes(ctx context.Context, nodes []*node) error {
+	group, ctx := errgroup.WithContext(ctx)
+	for _, n := range xslices.Filter(nodes, (*node).due) {
+		group.Go(func() error { return n.tryOldKubelet(ctx) })
+	}
+	group.Go(func() error { return r.parts.distribute(ctx, nodes) })
+	return group.Wait()
 }
 
 // namesToStop returns none if a node is out of service already, because the quorum may depend on its upgrade.

@@ -59,6 +59,7 @@ type aging struct {
 	broken   string            // a command that fails
 	mounted  string            // a file that the user mounted
 	donor    string            // version of the image that provides the new binaries
+	podless  []string          // the versions whose kubelet starts no pod
 
 	restarting map[string][][]corev1.Pod // by node: the kubelet's pod lists while static pods restart
 }
@@ -202,9 +203,31 @@ func kubeletOf(version string) corev1.NodeStatus {
 	}
 }
 
+// answer simulates a node's agent.
+func (a *aging) answer(ctx context.Context, n provider.Node, r agentapi.Request) agentapi.Reply {
+	if clustertest.ArgsOf(r, agentapi.StepEtcd) != nil {
+		return clustertest.AnswerEtcd(ctx, a.Provider, r)
+	}
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case clustertest.ArgsOf(r, agentapi.StepInstall) != nil:
+		if a.broken == "Install" {
+			return agentapi.Reply{Error: "simulated failure"}
+		}
+		a.binaries[n.Name] = a.donor
+	case clustertest.ArgsOf(r, agentapi.StepRollBack) != nil:
+		a.binaries[n.Name] = from
+	case clustertest.ArgsOf(r, agentapi.StepTryPod) != nil && slices.Contains(a.podless, a.binaries[n.Name]):
+		return agentapi.Reply{Health: agentapi.Health{Problem: "no pod starts"}}
+	}
+	return agentapi.Reply{}
+}
+
 // handle simulates a command in a node.
 func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	answer := func(r agentapi.Request) agentapi.Reply { return clustertest.AnswerEtcd(ctx, a.Provider, r) }
+	answer := func(r agentapi.Request) agentapi.Reply { return a.answer(ctx, n, r) }
 	if _, isNote := clustertest.NoteIn(cmd); isNote || clustertest.AnswerAgent(cmd, answer) || clustertest.AnswerQuery(n, cmd) {
 		return 0
 	}
@@ -232,10 +255,6 @@ func (a *aging) handle(ctx context.Context, n provider.Node, cmd provider.Comman
 		fmt.Fprintln(cmd.Stdout, "/\n/var/lib/kubelet\n/var/lib/kubelet/config.json\n"+a.mounted)
 	case strings.Contains(line, "io.cri-containerd.pinned=pinned"):
 		a.commands = append(a.commands, n.Name+": pin "+cmd.Args[len(cmd.Args)-1])
-	case strings.Contains(line, "# Puts links"):
-		a.binaries[n.Name] = a.donor
-	case strings.Contains(line, "# Puts back"):
-		a.binaries[n.Name] = from
 	case cmd.Args[0] != "sh" && cmd.Args[0] != "kubectl":
 		a.commands = append(a.commands, n.Name+": "+line)
 	}
@@ -395,7 +414,7 @@ func (a *aging) unready(name string) error {
 }
 
 func TestUpgradeOfFirstNodeRollsBack(t *testing.T) {
-	for _, broken := range []string{"# Puts links", "kubeadm upgrade apply " + to, "systemctl restart"} {
+	for _, broken := range []string{"Install", "kubeadm upgrade apply " + to, "systemctl restart"} {
 		t.Run(broken, func(t *testing.T) {
 			a := newAging(t)
 			before := a.state(t)
@@ -554,4 +573,15 @@ func TestUpgradeIsRefusedIfTheAPIRefusesPods(t *testing.T) {
 			t.Errorf("got %v after the commands %q, want a refusal that names the webhook", err, a.commands)
 		}
 	})
+}
+
+func TestAKubeletThatStartsNoPodIsRolledBackUnlessTheOldOneFailedToo(t *testing.T) {
+	for want, podless := range map[string][]string{"no pod starts; the node was rolled back to " + from: {to}, "<nil>": {from, to}} {
+		a := newAging(t)
+		a.podless = podless
+
+		if _, err := a.upgrade(t, to); !strings.HasSuffix(fmt.Sprint(err), want) {
+			t.Errorf("without pods on %q: got %v, want %s", podless, err, want)
+		}
+	}
 }

@@ -37,9 +37,28 @@ const (
 	StepStageEtcd Kind[StageEtcd] = "StageEtcd"
 	StepSwapEtcd  Kind[SwapEtcd]  = "SwapEtcd"
 
+	StepInstall Kind[Install] = "Install"
+	// StepCommit and StepRollBack do nothing if the transaction is not pending.
+	StepCommit   Kind[Transaction] = "Commit"
+	StepRollBack Kind[Transaction] = "RollBack"
+
+	StepRestart      Kind[Restart]      = "Restart"
+	StepStopBinary   Kind[StopBinary]   = "StopBinary"
+	StepAwaitHealthy Kind[AwaitHealthy] = "AwaitHealthy"
+	StepTryPod       Kind[TryPod]       = "TryPod"
+	StepTryPlugin    Kind[TryPlugin]    = "TryPlugin"
+	// StepPID asks for the main process of a component. The result is 0 if it does not run.
+	StepPID              Kind[Daemon]        = "PID"
+	StepMissingLibraries Kind[DynamicBinary] = "MissingLibraries"
+
+	// These are the phases of a swap, which needs a stopped kubelet. StepRestoreRuntime or a boot undoes
+	// them until StepRecordRuntime.
+	StepStopRuntime   Kind[Choice] = "StopRuntime"
+	StepUseRuntime    Kind[Choice] = "UseRuntime"
+	StepStartRuntime  Kind[Choice] = "StartRuntime"
+	StepRecordRuntime Kind[Choice] = "RecordRuntime"
+
 	StepSuspend Kind[Suspend] = "Suspend"
-	// StepRestart replaces suspended components.
-	StepRestart Kind[[]string] = "Restart"
 	// StepKill ends the processes of suspended pods.
 	StepKill    Kind[[]types.UID] = "Kill"
 	StepForget  Kind[Forget]      = "Forget"
@@ -74,6 +93,15 @@ const (
 
 // The steps that have no arguments.
 var (
+	// StepTakeOver makes a node of another release boot with the agent that answers.
+	StepTakeOver = Step{Kind: "TakeOver"}
+	// StepUnstage removes StagedDir.
+	StepUnstage = Step{Kind: "Unstage"}
+	// StepFollowManifests waits until the manifest of a control plane pod differs from the one that the session
+	// has seen, and then restarts that pod.
+	StepFollowManifests = Step{Kind: "FollowManifests"}
+	// StepRestoreRuntime starts the recorded runtime, and then the kubelet.
+	StepRestoreRuntime = Step{Kind: "RestoreRuntime"}
 	// StepGenerated asks for digests of the files as kluster has generated them.
 	StepGenerated = Step{Kind: "Generated"}
 	// StepCheckConfig fails if the runtime would not start again with its configuration files.

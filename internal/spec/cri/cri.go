@@ -144,12 +144,6 @@ func (r Runtime) KubeletGates(kubernetes string) map[string]bool {
 	return gates
 }
 
-// HasExpiredGates reports whether a Kubernetes version rejects a gate that the runtime needed before. The agent
-// of an earlier release would still set it.
-func (r Runtime) HasExpiredGates(kubernetes string) bool {
-	return slices.ContainsFunc(r.FeatureGates, func(g Gate) bool { return semver.Compare(semver.MajorMinor(kubernetes), g.Last) > 0 })
-}
-
 // Store describes how a runtime's preloaded images are stored in a node image and used by nodes.
 type Store struct {
 	// Fill is the shell script that preloads the images from the OCI layout at /images. It runs as

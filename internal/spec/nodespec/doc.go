@@ -19,6 +19,5 @@
 // it reports, or "unknown".
 //
 // A node's manifest lists the runtime versions that you chose in "chosenVersions", and snapshots record them
-// as NAME@VERSION. Earlier releases cannot restore such a snapshot. While a swap changes versions,
-// /var/lib/kubelet/kluster/before-swap/PATH holds the previous file or symlink PATH.
+// as NAME@VERSION. Earlier releases cannot restore such a snapshot.
 package nodespec

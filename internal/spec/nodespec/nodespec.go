@@ -193,18 +193,6 @@ type File struct {
 	Link string // symlink target; if set, Mode and Data are ignored
 }
 
-// ChosenOCIArg follows the OCI runtime in the arguments of "kluster-node runtime" to set Node.IsOCIChosen.
-const ChosenOCIArg = "chosen"
-
-// RuntimeCommand returns the command line of "kluster-node runtime" for an action such as "use".
-func RuntimeCommand(action, runtime, oci string, isOCIChosen bool) []string {
-	command := []string{"kluster-node", "runtime", action, runtime, oci}
-	if isOCIChosen {
-		return append(command, ChosenOCIArg)
-	}
-	return command
-}
-
 // Node is the configuration that a node reads at boot. It contains no secrets.
 type Node struct {
 	Protocol int    `json:"protocol"`
@@ -332,10 +320,6 @@ type Manifest struct {
 	ConfiguresVersions bool `json:"configuresVersions,omitempty"`
 	// PatchesAllRuntimes is true if kluster-node applies Node.DockerPatches and Node.CRIOPatches.
 	PatchesAllRuntimes bool `json:"patchesAllRuntimes,omitempty"`
-	// KeepsUserConfig is true if kluster-node keeps the user's configuration files when a runtime's version changes.
-	KeepsUserConfig bool `json:"keepsUserConfig,omitempty"`
-	// KeepsEdits is true if kluster-node never replaces a runtime's file that the user has edited.
-	KeepsEdits bool `json:"keepsEdits,omitempty"`
 	// AdoptsImages is true if the image's binaries support cri.Store.AdoptCommand.
 	AdoptsImages bool `json:"adoptsImages,omitempty"`
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kluster-project/kluster/internal/base/steps"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
+	"github.com/kluster-project/kluster/internal/cluster/agentclient"
 	"github.com/kluster-project/kluster/internal/cluster/apiservers"
 	"github.com/kluster-project/kluster/internal/cluster/certexpiry"
 	"github.com/kluster-project/kluster/internal/cluster/provision"
@@ -20,8 +21,8 @@ import (
 	"github.com/kluster-project/kluster/internal/ops/change"
 	"github.com/kluster-project/kluster/internal/ops/lifecycle"
 	"github.com/kluster-project/kluster/internal/ops/outcome"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/changespec"
-	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/kubeconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/internal/spec/pki"
@@ -202,21 +203,12 @@ func (r *renewal) renewKubelets(ctx context.Context) error {
 	return nil
 }
 
-// stopStaticPods is a script that stops the control plane containers, so that the kubelet restarts
-// them. The script takes the runtime's crictl command line as its arguments.
-const stopStaticPods = `"$@" ps --quiet --label io.kubernetes.pod.namespace=kube-system \
-  --name '^(etcd|kube-apiserver|kube-controller-manager|kube-scheduler)$' | xargs -r "$@" stop --timeout 5`
-
 // restartControlPlanes restarts one control plane at a time, so that an HA cluster stays available.
 func (r *renewal) restartControlPlanes(ctx context.Context) error {
 	r.Disturbed, r.restarted = true, time.Now()
 	for _, n := range r.controlPlanes {
-		runtime, err := cri.Get(n.NodeConf.Runtime)
-		if err != nil {
-			return err
-		}
 		began := time.Now()
-		if err := n.Script(ctx, stopStaticPods, provider.Command{Args: runtime.CrictlCommand}); err != nil {
+		if err := agentclient.Restart(ctx, n.Node, agentapi.Restart{Containers: agentapi.ControlPlane}); err != nil {
 			return fmt.Errorf("restarting the control plane of %s: %w", n.Name, err)
 		}
 		if err := ready.Await(ctx, status.Discard, ready.APIServer(n.Node)); err != nil {

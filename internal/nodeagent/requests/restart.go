@@ -1,0 +1,196 @@
+package requests
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/kluster-project/kluster/internal/base/wait"
+	"github.com/kluster-project/kluster/internal/base/xslices"
+	"github.com/kluster-project/kluster/internal/nodeagent/files"
+	"github.com/kluster-project/kluster/internal/nodeagent/nft"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/nodespec"
+)
+
+// This file is the one way in which kluster restarts a static pod. It avoids three waits of the kubelet:
+//
+//   - It backs off if it sees an exited container, but not if the container has vanished.
+//   - It tries a new manifest only every 10 to 15 seconds while the old pod exists.
+//   - Before it starts etcd, it waits for an API server that cannot answer without etcd.
+
+const (
+	// containerGrace is enough for running requests, and for etcd to hand over its leadership. The API server
+	// and etcd would wait for their watches, which never end.
+	containerGrace = time.Second
+	unitGrace      = 10 * time.Second
+	// etcdStartTimeout limits how long the API server's clients are refused.
+	etcdStartTimeout = 20 * time.Second
+	refusalTable     = "inet kluster-restart"
+	kubeProxy        = "kube-proxy"
+)
+
+func (n *Node) restart(ctx context.Context, r agentapi.Restart) error {
+	for _, unit := range r.Units {
+		if err := n.restartUnit(ctx, unit); err != nil {
+			return err
+		}
+	}
+	grace := containerGrace
+	if r.AreSuspended {
+		grace = 0
+	}
+	return n.restartContainers(ctx, grace, r.Containers...)
+}
+
+// restartUnit does not wait for the start, because a local build may never report that it is ready.
+func (n *Node) restartUnit(ctx context.Context, unit string) error {
+	bounded, cancel := context.WithTimeout(ctx, unitGrace)
+	defer cancel()
+	if n.systemctl(bounded, "stop", unit) != nil {
+		_ = n.systemctl(ctx, "kill", "--kill-who=main", "--signal=KILL", unit) // it may have just exited
+		if err := n.systemctl(ctx, "stop", unit); err != nil {
+			return err
+		}
+	}
+	_ = n.systemctl(ctx, "reset-failed", unit) // fails if systemd has unloaded the unit
+	return n.systemctl(ctx, "start", "--no-block", unit)
+}
+
+// daemonContainers returns the named containers of static pods and kube-proxy, running or not.
+func (n *Node) daemonContainers(ctx context.Context, names ...string) (found []agentapi.Container, err error) {
+	err = n.withRuntime(ctx, func(ctx context.Context, c criClient) error {
+		all, err := c.containers(ctx, map[string]string{namespaceLabel: metav1.NamespaceSystem})
+		found = xslices.Filter(all, func(container agentapi.Container) bool {
+			isStatic := !strings.Contains(string(container.Pod), "-") // the kubelet's UIDs are plain digests
+			return slices.Contains(names, container.Name) && (isStatic || container.Name == kubeProxy)
+		})
+		return err
+	})
+	return found, err
+}
+
+// restartContainers leaves each pod with a manifest, also if it fails.
+func (n *Node) restartContainers(ctx context.Context, grace time.Duration, names ...string) error {
+	if len(names) == 0 {
+		return nil
+	}
+	replaced := xslices.Filter(names, func(name string) bool { return n.exists(agentapi.NextManifest(name)) })
+	restartsEtcd := slices.Contains(names, agentapi.EtcdServer)
+	if restartsEtcd {
+		// Both only save time.
+		_, _ = n.Run(ctx, "nft", nft.Refuse(refusalTable, nodespec.APIServerPort, 2*etcdStartTimeout))
+		defer func() { _, _ = n.Run(context.WithoutCancel(ctx), "nft", nft.Without(refusalTable)) }()
+	}
+
+	err := n.removeOld(ctx, grace, names, replaced)
+	for _, name := range replaced {
+		err = errors.Join(err, os.Rename(n.path(agentapi.NextManifest(name)), n.path(agentapi.Manifest(name))))
+	}
+
+	if err == nil && restartsEtcd && n.exists(agentapi.Manifest(agentapi.EtcdServer)) {
+		await(ctx, etcdStartTimeout, func() bool {
+			started, _ := n.daemonContainers(ctx, agentapi.EtcdServer)
+			return len(started) > 0
+		})
+	}
+	return err
+}
+
+// removeOld removes the named containers, and waits until the kubelet has released the pods that are replaced.
+func (n *Node) removeOld(ctx context.Context, grace time.Duration, names, replaced []string) error {
+	old, err := n.daemonContainers(ctx, names...)
+	if err != nil {
+		return err
+	}
+	for _, name := range replaced {
+		if err := files.Remove(n.path(agentapi.Manifest(name))); err != nil {
+			return err
+		}
+	}
+	if err := n.removeUnseen(ctx, grace, old); err != nil {
+		return err
+	}
+
+	var released, idle []types.UID
+	for _, container := range old {
+		runs := slices.ContainsFunc(old, func(c agentapi.Container) bool { return c.Pod == container.Pod && c.Running })
+		if slices.Contains(replaced, container.Name) {
+			released = append(released, container.Pod)
+		} else if !runs {
+			idle = append(idle, container.Pod)
+		}
+	}
+	if len(idle) > 0 { // the kubelet does not act on the removal of an exited container
+		n.removeSandboxes(ctx, idle)
+	}
+	await(ctx, releaseTimeout, func() bool { return !slices.ContainsFunc(released, podControl{n}.hasCgroup) })
+	return nil
+}
+
+// removeUnseen suspends the kubelet while it removes containers, unless the kubelet serves the CRI itself.
+func (n *Node) removeUnseen(ctx context.Context, grace time.Duration, containers []agentapi.Container) error {
+	if len(containers) == 0 {
+		return nil
+	}
+	if !n.Runtime.InKubelet() {
+		isKubelet := func(p process) bool { return p.isComponent("kubelet") }
+		n.signal(syscall.SIGSTOP, isKubelet)
+		defer n.signal(syscall.SIGCONT, isKubelet)
+	}
+	return n.withRuntime(ctx, func(ctx context.Context, c criClient) error {
+		return xslices.Parallel(ctx, containers, func(ctx context.Context, container agentapi.Container) error {
+			return c.removeContainer(ctx, container, grace)
+		})
+	})
+}
+
+// followManifests restarts the next control plane pod whose manifest kubeadm replaces, and returns its name.
+func (n *Node) followManifests(ctx context.Context) (string, error) {
+	if n.manifests == nil {
+		n.manifests = map[string]string{}
+	}
+	for {
+		for _, name := range agentapi.ControlPlane {
+			before, text := n.manifests[name], n.text(agentapi.Manifest(name))
+			if text == "" { // kubeadm is moving it
+				continue
+			}
+			n.manifests[name] = text
+			if before == "" || before == text {
+				continue
+			}
+			if err := os.Rename(n.path(agentapi.Manifest(name)), n.path(agentapi.NextManifest(name))); err != nil {
+				return "", err
+			}
+			return name, n.restartContainers(ctx, containerGrace, name)
+		}
+		if !wait.For(ctx, pollInterval) {
+			return "", context.Cause(ctx)
+		}
+	}
+}
+
+func (n *Node) stopBinary(ctx context.Context, r agentapi.StopBinary) error {
+	runsIt := func(p process) bool { return n.runsFile(p.pid, r.Path) }
+	if r.Grace > 0 && n.signal(syscall.SIGTERM, runsIt) {
+		await(ctx, r.Grace, func() bool { return !slices.ContainsFunc(n.processes(), runsIt) })
+	}
+	n.signal(syscall.SIGKILL, runsIt)
+	return nil
+}
+
+// runsFile reports whether a process runs a file, or another hard link to it.
+func (n *Node) runsFile(pid int, path string) bool {
+	running, runningErr := os.Stat(n.path("/proc", strconv.Itoa(pid), "exe"))
+	file, fileErr := os.Stat(n.path(path))
+	return runningErr == nil && fileErr == nil && os.SameFile(running, file)
+}
