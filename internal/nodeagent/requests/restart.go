@@ -132,8 +132,23 @@ func (n *Node) removeOld(ctx context.Context, grace time.Duration, names, replac
 	if len(idle) > 0 { // the kubelet does not act on the removal of an exited container
 		n.removeSandboxes(ctx, idle)
 	}
-	await(ctx, releaseTimeout, func() bool { return !slices.ContainsFunc(released, podControl{n}.hasCgroup) })
+	n.awaitTerminated(ctx, released)
 	return nil
+}
+
+// awaitTerminated waits for the kubelet's last step in ending a pod, which removes its cgroup. If the kubelet's
+// housekeeping gets there first, it removes the pod's directory too, and that step is still to come.
+func (n *Node) awaitTerminated(ctx context.Context, pods []types.UID) {
+	if len(pods) == 0 {
+		return
+	}
+	await(ctx, releaseTimeout, func() bool { return !slices.ContainsFunc(pods, podControl{n}.hasCgroup) })
+
+	margin := 2 * pollInterval
+	if slices.ContainsFunc(pods, func(pod types.UID) bool { return !n.exists(agentapi.PodsDir, string(pod)) }) {
+		margin = time.Second
+	}
+	wait.For(ctx, margin)
 }
 
 // removeUnseen suspends the kubelet while it removes containers, unless the kubelet serves the CRI itself.

@@ -16,6 +16,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
 	"github.com/kluster-project/kluster/internal/cluster/providertest"
+	"github.com/kluster-project/kluster/internal/spec/agentapi"
 	"github.com/kluster-project/kluster/internal/spec/clusterconfig"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -48,14 +49,21 @@ func TestOlderKubelets(t *testing.T) {
 		l.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
 			line := strings.Join(cmd.Args, " ")
 			configured := func() bool { _, err := l.Fake.ReadFile(n.ID, "/var/lib/kubelet/config.yaml"); return err == nil }
-			mu.Lock()
-			switch {
-			case strings.Contains(line, "# Puts links") && !configured():
-				did = append(did, n.Name+": replaced")
-			case line == "systemctl start kubelet" && configured():
-				did = append(did, n.Name+": started")
+			note := func(action string, happened bool) {
+				mu.Lock()
+				defer mu.Unlock()
+				if happened {
+					did = append(did, n.Name+": "+action)
+				}
 			}
-			mu.Unlock()
+			answer := func(r agentapi.Request) agentapi.Reply {
+				note("replaced", clustertest.ArgsOf(r, agentapi.StepInstall) != nil && !configured())
+				return agentapi.Reply{}
+			}
+			if clustertest.AnswerAgent(cmd, answer) {
+				return 0
+			}
+			note("started", line == "systemctl start kubelet" && configured())
 			if cmd.Stdin != nil {
 				if _, err := io.Copy(io.Discard, cmd.Stdin); err != nil {
 					return 1

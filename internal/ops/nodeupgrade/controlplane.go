@@ -9,12 +9,15 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
 	"github.com/kluster-project/kluster/internal/cluster/agentclient"
+	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
@@ -58,6 +61,7 @@ func (n *Node) checkControlPlane(ctx context.Context) error {
 func (n *Node) followManifests(ctx context.Context) (end func()) {
 	session := agentclient.Open(ctx, n.drain.Node)
 	following, stop := context.WithCancel(ctx)
+	mirrors := n.mirrorPods(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
 		for {
@@ -66,6 +70,9 @@ func (n *Node) followManifests(ctx context.Context) (end func()) {
 				return
 			}
 			ready.ReleaseLeases(ctx, n.drain.Cluster, n.drain.Node, time.Now(), reply.Replaced)
+			if old, exists := mirrors[reply.Replaced+"-"+n.drain.Node.Name]; exists {
+				running.Go(func() { n.deleteMirror(following, old) })
+			}
 		}
 	})
 
@@ -76,4 +83,28 @@ func (n *Node) followManifests(ctx context.Context) (end func()) {
 		defer cancel()
 		_ = session.Close(ctx)
 	}
+}
+
+// mirrorPods returns the node's control plane pods by name, or none if the API is down.
+func (n *Node) mirrorPods(ctx context.Context) map[string]corev1.Pod {
+	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
+	defer cancel()
+	pods, _ := drain.PodsOn(ctx, n.drain.Client, n.drain.Node.Name)
+
+	mirrors := map[string]corev1.Pod{}
+	for _, pod := range pods {
+		if pod.Annotations[corev1.MirrorPodAnnotationKey] != "" && pod.Namespace == metav1.NamespaceSystem {
+			mirrors[pod.Name] = pod
+		}
+	}
+	return mirrors
+}
+
+// deleteMirror makes the kubelet create the mirror pod that kubeadm waits for. If the API was down when the pod
+// started, the kubelet would try that again only after the next probe.
+func (n *Node) deleteMirror(ctx context.Context, old corev1.Pod) {
+	options := metav1.DeleteOptions{GracePeriodSeconds: new(int64(0)), Preconditions: metav1.NewUIDPreconditions(string(old.UID))}
+	_ = apicall.Until(ctx, func(ctx context.Context) bool {
+		return apicall.Ignore(n.drain.Client.CoreV1().Pods(old.Namespace).Delete(ctx, old.Name, options), drain.IsGone) == nil
+	})
 }
