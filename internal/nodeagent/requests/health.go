@@ -131,11 +131,8 @@ func (n *Node) findContainer(ctx context.Context, name string) (int, error) {
 		return 0, err
 	}
 	running, runs := xslices.Find(all, func(c agentapi.Container) bool { return c.Running })
-	if !runs && slices.ContainsFunc(all, func(c agentapi.Container) bool { return c.Exited }) {
-		return 0, errExited
-	}
 	if !runs {
-		return 0, errNotStarted
+		return 0, n.whyNotRunning(ctx, all)
 	}
 
 	var info struct{ PID int }
@@ -147,6 +144,15 @@ func (n *Node) findContainer(ctx context.Context, name string) (int, error) {
 		return json.Unmarshal([]byte(status.Info["info"]), &info)
 	})
 	return info.PID, err
+}
+
+// whyNotRunning ignores the containers that have ended with their pod, which a new manifest has replaced.
+func (n *Node) whyNotRunning(ctx context.Context, containers []agentapi.Container) error {
+	pods := n.readyPods(ctx)
+	if slices.ContainsFunc(containers, func(c agentapi.Container) bool { return c.Exited && slices.Contains(pods, c.Pod) }) {
+		return errExited
+	}
+	return errNotStarted
 }
 
 // logPrefix matches what a container runtime adds to each line of a log.

@@ -3,6 +3,7 @@ package requests
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"slices"
 	"strconv"
@@ -44,6 +45,15 @@ func (n *Node) restart(ctx context.Context, r agentapi.Restart) error {
 			return err
 		}
 	}
+	if r.AreReplaced {
+		for _, name := range r.Containers {
+			err := os.Rename(n.path(agentapi.Manifest(name)), n.path(agentapi.NextManifest(name)))
+			if err != nil && !errors.Is(err, fs.ErrNotExist) { // a killed restart has hidden it already
+				return err
+			}
+		}
+	}
+
 	grace := containerGrace
 	if r.AreSuspended {
 		grace = 0
@@ -116,7 +126,11 @@ func (n *Node) removeOld(ctx context.Context, grace time.Duration, names, replac
 			return err
 		}
 	}
-	if err := n.removeUnseen(ctx, grace, old); err != nil {
+	if len(replaced) > 0 {
+		// A suspended kubelet could see the container vanish first, and start it again. A running one may have
+		// removed it already.
+		_ = n.removeContainers(ctx, grace, old)
+	} else if err := n.removeUnseen(ctx, grace, old); err != nil {
 		return err
 	}
 
@@ -125,12 +139,12 @@ func (n *Node) removeOld(ctx context.Context, grace time.Duration, names, replac
 		runs := slices.ContainsFunc(old, func(c agentapi.Container) bool { return c.Pod == container.Pod && c.Running })
 		if slices.Contains(replaced, container.Name) {
 			released = append(released, container.Pod)
-		} else if !runs {
+		} else if !runs { // the kubelet does not act on the removal of an exited container
 			idle = append(idle, container.Pod)
 		}
 	}
-	if len(idle) > 0 { // the kubelet does not act on the removal of an exited container
-		n.removeSandboxes(ctx, idle)
+	if len(released)+len(idle) > 0 {
+		n.removeSandboxes(ctx, slices.Concat(released, idle))
 	}
 	n.awaitTerminated(ctx, released)
 	return nil
@@ -161,6 +175,10 @@ func (n *Node) removeUnseen(ctx context.Context, grace time.Duration, containers
 		n.signal(syscall.SIGSTOP, isKubelet)
 		defer n.signal(syscall.SIGCONT, isKubelet)
 	}
+	return n.removeContainers(ctx, grace, containers)
+}
+
+func (n *Node) removeContainers(ctx context.Context, grace time.Duration, containers []agentapi.Container) error {
 	return n.withRuntime(ctx, func(ctx context.Context, c criClient) error {
 		return xslices.Parallel(ctx, containers, func(ctx context.Context, container agentapi.Container) error {
 			return c.removeContainer(ctx, container, grace)
@@ -183,10 +201,7 @@ func (n *Node) followManifests(ctx context.Context) (string, error) {
 			if before == "" || before == text {
 				continue
 			}
-			if err := os.Rename(n.path(agentapi.Manifest(name)), n.path(agentapi.NextManifest(name))); err != nil {
-				return "", err
-			}
-			return name, n.restartContainers(ctx, containerGrace, name)
+			return name, n.restart(ctx, agentapi.Restart{Containers: []string{name}, AreReplaced: true})
 		}
 		if !wait.For(ctx, pollInterval) {
 			return "", context.Cause(ctx)

@@ -4,6 +4,7 @@ package requests
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -58,7 +59,9 @@ func TestAReplacedManifestIsHiddenWhileTheOldPodExists(t *testing.T) {
 	n.write(manifest, "new")
 
 	expect(t, "the pod", n.do(agentapi.StepFollowManifests).Replaced, agentapi.Scheduler)
-	expect(t, "calls", runtime.recorded(), []string{"the manifest exists: false", "stop kube-scheduler 1", "remove kube-scheduler"})
+	expect(t, "calls", runtime.recorded(), []string{
+		"the manifest exists: false", "stop kube-scheduler 1", "remove kube-scheduler", "remove sandbox kube-scheduler",
+	})
 	expect(t, "the manifests", n.names(manifestsDir), []string{"kube-scheduler.yaml"})
 	expect(t, "the manifest", n.text(manifest), "new")
 }
@@ -90,5 +93,21 @@ func TestAUnitThatExitsOrHangsIsNotHealthy(t *testing.T) {
 
 			expect(t, properties, reply.Health, want)
 		})
+	}
+}
+
+func TestTheExitOfAReplacedPodIsNotAFailure(t *testing.T) {
+	for state, want := range map[runtimeapi.PodSandboxState]error{
+		runtimeapi.PodSandboxState_SANDBOX_READY:    errExited,
+		runtimeapi.PodSandboxState_SANDBOX_NOTREADY: errNotStarted,
+	} {
+		n := newFakeNode(t)
+		runtime := serveRuntime(t, n)
+		runtime.add(agentapi.Scheduler, staticUID, runtimeapi.ContainerState_CONTAINER_EXITED)
+		runtime.sandboxes[0].State = state
+
+		if _, err := n.findContainer(t.Context(), agentapi.Scheduler); !errors.Is(err, want) {
+			t.Errorf("in a sandbox with the state %v: got %v, want %v", state, err, want)
+		}
 	}
 }

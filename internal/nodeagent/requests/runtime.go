@@ -118,3 +118,18 @@ func (n *Node) removeSandboxes(ctx context.Context, pods []types.UID) {
 		return err
 	})
 }
+
+// readyPods returns the pods whose sandbox runs, or none if the runtime is down.
+func (n *Node) readyPods(ctx context.Context) []types.UID {
+	var pods []types.UID
+	_ = n.withRuntime(ctx, func(ctx context.Context, c criClient) error {
+		list, err := c.service.ListPodSandbox(ctx, &runtimeapi.ListPodSandboxRequest{})
+		for _, sandbox := range list.GetItems() {
+			if sandbox.State == runtimeapi.PodSandboxState_SANDBOX_READY {
+				pods = append(pods, types.UID(sandbox.Metadata.GetUid()))
+			}
+		}
+		return err
+	})
+	return pods
+}

@@ -15,7 +15,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
-	runtimeapi "k8s.io/cri-api/pkg/apis/runtime/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/kluster-project/kluster/internal/base/encode"
@@ -41,14 +40,7 @@ func (n *Node) takesStaticPod(ctx context.Context) bool {
 		return false
 	}
 
-	pods := 0
-	_ = n.withRuntime(ctx, func(ctx context.Context, c criClient) error { // the pod's start reports a runtime that is down
-		ready := &runtimeapi.PodSandboxFilter{State: &runtimeapi.PodSandboxStateValue{State: runtimeapi.PodSandboxState_SANDBOX_READY}}
-		list, err := c.service.ListPodSandbox(ctx, &runtimeapi.ListPodSandboxRequest{Filter: ready})
-		pods = len(list.GetItems())
-		return err
-	})
-	return pods < config.MaxPods
+	return len(n.readyPods(ctx)) < config.MaxPods
 }
 
 func (n *Node) tryStaticPod(ctx context.Context) error {

@@ -224,7 +224,7 @@ func (d *debugger) protect(ctx context.Context) (err error) {
 			return fmt.Errorf("stopping %s on %s: %w", c.name, peer.Name, err)
 		}
 	}
-	if err := d.hold(ctx, d.node, manifest, detach, c.restartStep()); err != nil {
+	if err := d.hold(ctx, d.node, manifest, detach, c.undoStep()); err != nil {
 		return err
 	}
 	if err := d.inSession(rollbackTimeout/2).restart(ctx, c, ""); err != nil {

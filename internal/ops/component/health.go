@@ -29,6 +29,14 @@ func (c component) restartStep() agentapi.Step {
 	return agentapi.StepRestart.With(agentapi.Restart{Containers: []string{c.name}})
 }
 
+// undoStep restarts a daemon after a rollback, which has restored its manifest too.
+func (c component) undoStep() agentapi.Step {
+	if c.static {
+		return agentapi.StepRestart.With(agentapi.Restart{Containers: []string{c.name}, AreReplaced: true})
+	}
+	return c.restartStep()
+}
+
 // runtimeComponent returns the node's container runtime as a component that can be restarted.
 func (n *node) runtimeComponent() component {
 	return component{name: n.runtime.Name, kind: unit, unit: n.runtime.Unit()}

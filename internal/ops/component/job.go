@@ -181,7 +181,7 @@ func (j *job) begin(ctx context.Context) error {
 	}
 	for _, it := range j.affected() {
 		if it.isProcess() {
-			undo = append(undo, it.restartStep())
+			undo = append(undo, it.undoStep())
 		}
 	}
 	return j.node.begin(ctx, j.edits, undo...)

@@ -18,6 +18,8 @@ type Daemon struct {
 type Restart struct {
 	Units      []string `json:",omitzero"`
 	Containers []string `json:",omitzero"`
+	// AreReplaced is true if the kubelet may have seen new manifests already, as after a rollback.
+	AreReplaced bool `json:",omitzero"`
 	// AreSuspended is true if the containers cannot handle a signal, and are killed at once.
 	AreSuspended bool `json:",omitzero"`
 }
