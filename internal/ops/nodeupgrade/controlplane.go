@@ -9,7 +9,9 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
@@ -71,7 +73,7 @@ func (n *Node) followManifests(ctx context.Context) (end func()) {
 			}
 			ready.ReleaseLeases(ctx, n.drain.Cluster, n.drain.Node, time.Now(), reply.Replaced)
 			if old, exists := mirrors[reply.Replaced+"-"+n.drain.Node.Name]; exists {
-				running.Go(func() { n.deleteMirror(following, old) })
+				running.Go(func() { n.promptKubelet(following, old) })
 			}
 		}
 	})
@@ -100,11 +102,13 @@ func (n *Node) mirrorPods(ctx context.Context) map[string]corev1.Pod {
 	return mirrors
 }
 
-// deleteMirror makes the kubelet create the mirror pod that kubeadm waits for. If the API was down when the pod
-// started, the kubelet would try that again only after the next probe.
-func (n *Node) deleteMirror(ctx context.Context, old corev1.Pod) {
-	options := metav1.DeleteOptions{GracePeriodSeconds: new(int64(0)), Preconditions: metav1.NewUIDPreconditions(string(old.UID))}
+// promptKubelet changes an old mirror pod, upon which the kubelet creates the one that kubeadm waits for. It
+// would otherwise do so after the next probe. Deleting the pod would stall a kubelet whose watch is down.
+func (n *Node) promptKubelet(ctx context.Context, old corev1.Pod) {
+	// The UID keeps the annotation off the new mirror pod.
+	patch := fmt.Appendf(nil, `{"metadata": {"uid": %q, "annotations": {"kluster.dev/replaced": "true"}}}`, old.UID)
 	_ = apicall.Until(ctx, func(ctx context.Context) bool {
-		return apicall.Ignore(n.drain.Client.CoreV1().Pods(old.Namespace).Delete(ctx, old.Name, options), drain.IsGone) == nil
+		_, err := n.drain.Client.CoreV1().Pods(old.Namespace).Patch(ctx, old.Name, types.MergePatchType, patch, metav1.PatchOptions{})
+		return err == nil || drain.IsGone(err) || apierrors.IsInvalid(err)
 	})
 }
