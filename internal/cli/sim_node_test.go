@@ -57,10 +57,6 @@ func (s *simulation) node(n provider.Node) *simNode {
 
 // exec runs a command in a node and returns its exit status.
 func (s *simulation) exec(ctx context.Context, n provider.Node, cmd provider.Command) int {
-	if slices.Equal(cmd.Args, agentclient.SessionCommand) {
-		clustertest.AnswerAgent(cmd, func(agentapi.Request) agentapi.Reply { return agentapi.Reply{} })
-		return 0
-	}
 	call := "exec " + n.Name + ": " + describe(&cmd)
 	scripted, err := s.rules.apply(ctx, call)
 	switch {

@@ -25,6 +25,7 @@ func AnswerQuery(n provider.Node, cmd provider.Command) bool {
 			"io.kubernetes.pod.namespace": "kube-system", "io.kubernetes.pod.name": "kube-apiserver-%s"}}]}`, n.Name)
 	case strings.HasSuffix(line, "|| preloaded"), strings.HasSuffix(line, " -maxdepth 0 -empty"), line == "systemctl is-system-running":
 	case strings.HasPrefix(line, "ctr deprecations list"), strings.Contains(line, "/proxy/metrics/"):
+	case cmd.Args[0] == "find" && cmd.Args[1] == nodespec.ManifestsDir:
 	case AnswerAgent(cmd, func(agentapi.Request) agentapi.Reply { return agentapi.Reply{} }):
 	case strings.Contains(line, nodespec.CheckpointDir+" list "):
 	default:

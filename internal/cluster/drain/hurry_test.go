@@ -3,16 +3,22 @@ package drain_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	ktesting "k8s.io/client-go/testing"
 
 	"github.com/kluster-project/kluster/internal/base/wait"
 	"github.com/kluster-project/kluster/internal/cluster/clustertest"
+	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	"github.com/kluster-project/kluster/provider"
@@ -95,4 +101,57 @@ func TestCoreDNSEndsWhenNoQueryCanReachIt(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestHurryStaticPods(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const server = "kube-apiserver-c-1"
+		mirror := &corev1.Pod{ObjectMeta: systemObject(server)}
+		mirror.Annotations = map[string]string{"kubernetes.io/config.hash": server}
+		c := clustertest.NewCluster(t, clustertest.ThreeControlPlanes, mirror)
+		var version, prompts atomic.Int32
+		c.Client.PrependReactor("patch", "pods", func(ktesting.Action) (bool, runtime.Object, error) {
+			prompts.Add(1)
+			return false, nil, nil
+		})
+		record := c.Fake.Handle
+		c.Fake.Handle = func(ctx context.Context, n provider.Node, cmd provider.Command) int {
+			switch {
+			case cmd.Args[0] == "find":
+				fmt.Fprintf(cmd.Stdout, "a  %s/etcd.yaml\nb%d  %[1]s/kube-apiserver.yaml\n", nodespec.ManifestsDir, version.Load())
+			case slices.Contains(cmd.Args, "--output"):
+				fmt.Fprint(cmd.Stdout, listing("etcd-c-1", server))
+			default:
+				return record(ctx, n, cmd)
+			}
+			return 0
+		}
+
+		end := firstNode(t, c).HurryStaticPods(t.Context(), cri.All()[0])
+		defer end()
+		wait.For(t.Context(), time.Minute)
+		if got := c.Seen(); len(got) > 0 || prompts.Load() > 0 {
+			t.Fatalf("before any change, got the commands %q and %d prompts, want none", got, prompts.Load())
+		}
+
+		version.Add(1)
+		wait.For(t.Context(), 3*time.Second)
+		if got := c.Seen(); len(got) != 1 || !strings.HasSuffix(got[0], "stop --timeout 1 "+server) {
+			t.Errorf("got the commands %q, want only a stop of %s within a second", got, server)
+		}
+		if prompts.Load() < 2 {
+			t.Errorf("got %d prompts of the kubelet, want it prompted until the new pod runs", prompts.Load())
+		}
+
+		synctest.Wait()
+		mirror.Annotations["kubernetes.io/config.hash"] = "new"
+		if err := c.Client.Tracker().Update(apicall.Pods, mirror, mirror.Namespace); err != nil {
+			t.Fatal(err)
+		}
+		prompts.Store(0)
+		wait.For(t.Context(), time.Minute)
+		if prompts.Load() > 0 {
+			t.Errorf("got %d patches of the new mirror pod, want none", prompts.Load())
+		}
+	})
 }

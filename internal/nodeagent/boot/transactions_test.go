@@ -15,7 +15,7 @@ func TestABootUndoesALocalBuildButFinishesARestart(t *testing.T) {
 	build := agentapi.Install{Edits: []agentapi.Edit{agentapi.Write(agentapi.NextManifest(etcd), []byte("build"), 0o600)}}
 	err := errors.Join(
 		m.write(agentapi.Manifest(etcd), "stock", 0o600),
-		m.write(agentapi.NextManifest(scheduler), "upgraded", 0o600),
+		m.write(agentapi.NextManifest(scheduler), "next", 0o600),
 		m.write(agentapi.Manifest(agentapi.TestPod), "test", 0o600),
 		transaction.Of(m.Root, agentapi.BuildTransaction).Install(build),
 	)
@@ -28,7 +28,7 @@ func TestABootUndoesALocalBuildButFinishesARestart(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for pod, want := range map[string]string{etcd: "stock", scheduler: "upgraded", agentapi.TestPod: ""} {
+	for pod, want := range map[string]string{etcd: "stock", scheduler: "next", agentapi.TestPod: ""} {
 		if got := m.readOrEmpty(agentapi.Manifest(pod)); got != want {
 			t.Errorf("got the manifest %q for %s, want %q", got, pod, want)
 		}

@@ -31,8 +31,6 @@ type Node struct {
 
 	// ownsBuild is true once this process has begun a BuildTransaction.
 	ownsBuild bool
-	// manifests holds the texts that StepFollowManifests has seen.
-	manifests map[string]string
 }
 
 // New returns the real node.

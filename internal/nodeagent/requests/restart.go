@@ -22,7 +22,7 @@ import (
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 )
 
-// This file is the one way in which kluster restarts a static pod. It avoids three waits of the kubelet:
+// This file restarts static pods, except those that kubeadm replaces. It avoids three waits of the kubelet:
 //
 //   - It backs off if it sees an exited container, but not if the container has vanished.
 //   - It tries a new manifest only every 10 to 15 seconds while the old pod exists.
@@ -184,29 +184,6 @@ func (n *Node) removeContainers(ctx context.Context, grace time.Duration, contai
 			return c.removeContainer(ctx, container, grace)
 		})
 	})
-}
-
-// followManifests restarts the next control plane pod whose manifest kubeadm replaces, and returns its name.
-func (n *Node) followManifests(ctx context.Context) (string, error) {
-	if n.manifests == nil {
-		n.manifests = map[string]string{}
-	}
-	for {
-		for _, name := range agentapi.ControlPlane {
-			before, text := n.manifests[name], n.text(agentapi.Manifest(name))
-			if text == "" { // kubeadm is moving it
-				continue
-			}
-			n.manifests[name] = text
-			if before == "" || before == text {
-				continue
-			}
-			return name, n.restart(ctx, agentapi.Restart{Containers: []string{name}, AreReplaced: true})
-		}
-		if !wait.For(ctx, pollInterval) {
-			return "", context.Cause(ctx)
-		}
-	}
 }
 
 func (n *Node) stopBinary(ctx context.Context, r agentapi.StopBinary) error {

@@ -51,14 +51,10 @@ func TestAReplacedManifestIsHiddenWhileTheOldPodExists(t *testing.T) {
 	runtime := serveRuntime(t, n)
 	runtime.add(agentapi.Scheduler, staticUID, runtimeapi.ContainerState_CONTAINER_RUNNING)
 	runtime.onStop = func() { runtime.record("the manifest exists:", n.exists(manifest)) }
-	n.write(manifest, "old")
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	expect(t, "the pod of an unchanged manifest", n.Handle(ended, agentapi.Request{agentapi.StepFollowManifests}).Replaced, "")
-
 	n.write(manifest, "new")
 
-	expect(t, "the pod", n.do(agentapi.StepFollowManifests).Replaced, agentapi.Scheduler)
+	n.do(agentapi.StepRestart.With(agentapi.Restart{Containers: []string{agentapi.Scheduler}, AreReplaced: true}))
+
 	expect(t, "calls", runtime.recorded(), []string{
 		"the manifest exists: false", "stop kube-scheduler 1", "remove kube-scheduler", "remove sandbox kube-scheduler",
 	})

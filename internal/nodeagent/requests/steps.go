@@ -65,7 +65,6 @@ func (n *Node) actions(reply *agentapi.Reply) handlers {
 	handlePlain(h, agentapi.StepUnstage, n.unstage)
 
 	handle(h, agentapi.StepRestart, n.restart)
-	answerPlain(h, agentapi.StepFollowManifests, &reply.Replaced, n.followManifests)
 	handle(h, agentapi.StepStopBinary, n.stopBinary)
 	answer(h, agentapi.StepAwaitHealthy, &reply.Health, n.awaitHealthy)
 	answer(h, agentapi.StepTryPod, &reply.Health, n.tryPod)

@@ -5,23 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"sync"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/kluster-project/kluster/internal/base/status"
 	"github.com/kluster-project/kluster/internal/base/xslices"
 	"github.com/kluster-project/kluster/internal/cluster"
-	"github.com/kluster-project/kluster/internal/cluster/agentclient"
-	"github.com/kluster-project/kluster/internal/cluster/drain"
 	"github.com/kluster-project/kluster/internal/cluster/ready"
-	"github.com/kluster-project/kluster/internal/kube/apicall"
 	"github.com/kluster-project/kluster/internal/kube/readiness"
-	"github.com/kluster-project/kluster/internal/spec/agentapi"
 )
 
 // awaitControlPlane waits until the node's control plane pods are Ready. A kubelet of another minor
@@ -56,59 +47,4 @@ func (n *Node) checkControlPlane(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-// followManifests restarts each static pod whose manifest kubeadm replaces, until the returned function is called.
-// Errors are ignored, because the kubelet restarts those pods too, 10 to 45 seconds later.
-func (n *Node) followManifests(ctx context.Context) (end func()) {
-	session := agentclient.Open(ctx, n.drain.Node)
-	following, stop := context.WithCancel(ctx)
-	mirrors := n.mirrorPods(ctx)
-	var running sync.WaitGroup
-	running.Go(func() {
-		for {
-			reply, err := session.Call(following, agentapi.StepFollowManifests)
-			if err != nil || reply.Replaced == "" {
-				return
-			}
-			ready.ReleaseLeases(ctx, n.drain.Cluster, n.drain.Node, time.Now(), reply.Replaced)
-			if old, exists := mirrors[reply.Replaced+"-"+n.drain.Node.Name]; exists {
-				running.Go(func() { n.promptKubelet(following, old) })
-			}
-		}
-	})
-
-	return func() {
-		stop()
-		running.Wait()
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cluster.RollbackTimeout)
-		defer cancel()
-		_ = session.Close(ctx)
-	}
-}
-
-// mirrorPods returns the node's control plane pods by name, or none if the API is down.
-func (n *Node) mirrorPods(ctx context.Context) map[string]corev1.Pod {
-	ctx, cancel := context.WithTimeout(ctx, apicall.RequestTimeout)
-	defer cancel()
-	pods, _ := drain.PodsOn(ctx, n.drain.Client, n.drain.Node.Name)
-
-	mirrors := map[string]corev1.Pod{}
-	for _, pod := range pods {
-		if pod.Annotations[corev1.MirrorPodAnnotationKey] != "" && pod.Namespace == metav1.NamespaceSystem {
-			mirrors[pod.Name] = pod
-		}
-	}
-	return mirrors
-}
-
-// promptKubelet changes an old mirror pod, upon which the kubelet creates the one that kubeadm waits for. It
-// would otherwise do so after the next probe. Deleting the pod would stall a kubelet whose watch is down.
-func (n *Node) promptKubelet(ctx context.Context, old corev1.Pod) {
-	// The UID keeps the annotation off the new mirror pod.
-	patch := fmt.Appendf(nil, `{"metadata": {"uid": %q, "annotations": {"kluster.dev/replaced": "true"}}}`, old.UID)
-	_ = apicall.Until(ctx, func(ctx context.Context) bool {
-		_, err := n.drain.Client.CoreV1().Pods(old.Namespace).Patch(ctx, old.Name, types.MergePatchType, patch, metav1.PatchOptions{})
-		return err == nil || drain.IsGone(err) || apierrors.IsInvalid(err)
-	})
 }

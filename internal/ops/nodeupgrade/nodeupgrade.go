@@ -21,6 +21,7 @@ import (
 	"github.com/kluster-project/kluster/internal/cluster/ready"
 	"github.com/kluster-project/kluster/internal/ops/imageparts"
 	"github.com/kluster-project/kluster/internal/spec/agentapi"
+	"github.com/kluster-project/kluster/internal/spec/cri"
 	"github.com/kluster-project/kluster/internal/spec/kubeadm"
 	"github.com/kluster-project/kluster/internal/spec/nodespec"
 	nodeimage "github.com/kluster-project/kluster/node-image"
@@ -192,7 +193,11 @@ func (n *Node) kubeadm(ctx context.Context, to string, back bool) error {
 	}
 
 	if n.drain.Node.IsControlPlane() && !conf.KubeadmDefaults {
-		end := n.followManifests(ctx)
+		runtime, err := cri.Get(conf.Runtime)
+		if err != nil {
+			return err
+		}
+		end := n.drain.HurryStaticPods(ctx, runtime)
 		defer end()
 	}
 	return n.drain.Node.Run(ctx, append([]string{"flock", "/run/kluster-upgrade"}, command...)...)

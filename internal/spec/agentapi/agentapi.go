@@ -51,8 +51,6 @@ type Reply struct {
 	Health           Health   `json:",omitzero"`
 	PID              int      `json:",omitzero"`
 	MissingLibraries []string `json:",omitzero"`
-	// Replaced answers StepFollowManifests.
-	Replaced string `json:",omitzero"`
 	// Error says why a step failed.
 	Error string `json:",omitzero"`
 }

@@ -97,9 +97,6 @@ var (
 	StepTakeOver = Step{Kind: "TakeOver"}
 	// StepUnstage removes StagedDir.
 	StepUnstage = Step{Kind: "Unstage"}
-	// StepFollowManifests waits until the manifest of a control plane pod differs from the one that the session
-	// has seen, and then restarts that pod.
-	StepFollowManifests = Step{Kind: "FollowManifests"}
 	// StepRestoreRuntime starts the recorded runtime, and then the kubelet.
 	StepRestoreRuntime = Step{Kind: "RestoreRuntime"}
 	// StepGenerated asks for digests of the files as kluster has generated them.
